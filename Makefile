@@ -1,21 +1,12 @@
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
 
-RUNS_TEST_TOOLS := node -e 'const [a, b] = process.versions.node.split(".").map(Number); \
-  process.exit(a > 22 || (a === 22 && b >= 12) || (a === 20 && b >= 19) ? 0 : 1)'
-
 # One install a lock file: a fresh clone installs, later runs are free.
 node_modules/.installed: package.json package-lock.json
+	@node -e 'process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)' || { echo "This project needs Node 26 or later, not $$(node --version)." >&2; exit 1; }
 	@echo 'Installing packages. The first time this can take minutes ...'
 	@npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier --loglevel=error
-	@$(RUNS_TEST_TOOLS) || touch node_modules/.without-test-tools
 	@touch $@
-
-# On an older Node npm leaves out the machine code of the test tools, so a newer one installs again.
-test-tools:
-	@$(RUNS_TEST_TOOLS) || { echo "Tests and checks need Node 20.19, 22.12 or later, not $$(node --version). make demo and make build work." >&2; exit 1; }
-	@if [ -e node_modules/.without-test-tools ]; then rm -f node_modules/.installed; fi
-	@$(MAKE) --silent node_modules/.installed
 
 ## help: print this list
 help:
@@ -46,27 +37,27 @@ undeploy:
 	kubectl delete pdb,configmap -A -l app.kubernetes.io/managed-by=safekeeper-operator
 
 ## test: the quick tests of every folder, in five minutes (FILE=test/domain for all tests there, also the slow ones)
-test: test-tools build
+test: build
 	@TEST_TIER=$(if $(FILE),all,quick) npx vitest run $(FILE) $(VITEST_ARGS)
 
 ## test-all: also the files in test/slow.txt (TIER=slow for only those)
-test-all: test-tools build
+test-all: build
 	@TEST_TIER=$(or $(TIER),all) npx vitest run $(FILE) $(VITEST_ARGS)
 
 ## test-unmended: check that each saved history of the simulation still fails without its mend
-test-unmended: test-tools
+test-unmended: node_modules/.installed
 	@UNMENDED=1 TEST_TIER=all npx vitest run test/simulation/found- $(VITEST_ARGS)
 
 ## test-real: what concerns the Kubernetes API, against a real kube-apiserver and etcd (needs micromamba, or KUBEBUILDER_ASSETS)
-test-real: test-tools build envtest
+test-real: build envtest
 	@npx vitest run --config test/vitest.real.config.ts $(FILE) $(VITEST_ARGS)
 
 ## envtest: install the real kube-apiserver and etcd from conda-forge once, outside of this directory
 envtest: node_modules/.installed
-	@npx tsx test/support/kubernetes/install-envtest.ts
+	@node test/support/kubernetes/install-envtest.ts
 
 ## test-node: install, break things and heal on a real Kubernetes node (root on Debian; docs/internals/contributing.md)
-test-node: test-tools build
+test-node: build
 	@test/node/machine during npx vitest run --config test/vitest.node.config.ts $(VITEST_ARGS)
 
 ## test-release: publish to a registry on this machine, and install from there on a real node (as test-node, on amd64)
@@ -74,33 +65,29 @@ test-release:
 	@test/node/release
 
 ## test-neon: lose disks under a whole Neon, with and without the operator (needs NEON_BIN and POSTGRES_DISTRIB_DIR; HISTORIES=all for more)
-test-neon: test-tools build
+test-neon: build
 	@npx vitest run --config test/vitest.neon.config.ts $(VITEST_ARGS)
 
 ## soak: random faults without rest under a whole Neon, while the operator must not grow (as test-neon; MINUTES=45, SEED=1)
-soak: test-tools build
-	@node --import=tsx test/neon/run-soak.ts
+soak: build
+	@node test/neon/run-soak.ts
 
 ## model: explore the recovery rules' state space in depth (minutes, gigabytes; ARGS="one loss" chooses rows by name)
 model: node_modules/.installed
-	@npx tsx test/model/deep.ts $(if $(ARGS),"$(ARGS)")
-
-# With its usual budget Node 20 spends a third of a campaign on optimizing code that is not hot. Later versions refuse the flag.
-SIMULATE_FLAGS = --max-semi-space-size=64 --single-threaded-gc \
-  $(shell node --interrupt-budget=600000 --version >/dev/null 2>&1 && echo --interrupt-budget=600000)
+	@node test/model/deep.ts $(if $(ARGS),"$(ARGS)")
 
 ## simulate: play random histories of failures against the real controllers, in virtual time (COUNT=10000; docs/internals/simulation.md)
 simulate: node_modules/.installed
-	@node $(SIMULATE_FLAGS) --import tsx test/simulation/simulate.ts
+	@node --max-semi-space-size=64 --single-threaded-gc test/simulation/simulate.ts
 
 ## mutants: change src/domain in small ways, and list what test/domain does not notice (FILE=src/domain/recovery/fence.ts for one file; hours in all)
-mutants: test-tools
+mutants: node_modules/.installed
 	@test -d node_modules/@stryker-mutator/vitest-runner || npm install --no-save --no-audit --no-fund --loglevel=error \
-	  @stryker-mutator/core@9.6.1 @stryker-mutator/vitest-runner@9.6.1
+	  @stryker-mutator/core@10.3.0 @stryker-mutator/vitest-runner@10.3.0
 	@npx stryker run test/stryker.config.json $(if $(FILE),--mutate "$(FILE)")
 
 ## check: formatting and lint everywhere, types in src
-check: test-tools
+check: node_modules/.installed
 	@npx biome format .
 	@npx oxlint --type-aware --deny-warnings
 	@npx tsc --noEmit -p src
@@ -111,15 +98,15 @@ build: node_modules/.installed
 
 ## bench-transfer: measure copying of timelines, against curl and tar (BENCH_SCALE=0.1 for a quick look)
 bench-transfer: build
-	@npx tsx bench/bench-transfer.ts $(ARGS)
+	@node bench/bench-transfer.ts $(ARGS)
 
 ## bench-control: measure the operator on a real kube-apiserver, against a minimal controller in Go (BENCH_SCALE=0.1 for a quick look)
 bench-control: build envtest
-	@npx tsx bench/bench-control.ts $(ARGS)
+	@node bench/bench-control.ts $(ARGS)
 
 ## bench-restore: measure refilling of an empty disk, against a safekeeper's own pulls and cp (SAFEKEEPER=path of Neon's program; BENCH_SCALE=0.1)
 bench-restore: build
-	@npx tsx bench/bench-restore.ts $(ARGS)
+	@node bench/bench-restore.ts $(ARGS)
 
 ## crds: generate the CRD manifests from src/api, and copy them and deploy/monitoring into the chart
 crds: build
@@ -137,12 +124,12 @@ publish:
 	@deploy/publish.sh "$(VERSION)" "$(IMAGE)"
 
 ## docs: generate the pages of docs/ that come from the code, and the samples of output in all pages
-docs: test-tools build
-	@npx tsx scripts/docs/write.ts
+docs: build
+	@node scripts/docs/write.ts
 	@WRITE_SAMPLES=1 npx vitest run samples.test
 
 ## picture: render docs/guides/status-page.webp, the README's picture (needs chromium)
 picture: node_modules/.installed
-	@npx tsx scripts/docs/picture.ts
+	@node scripts/docs/picture.ts
 
-.PHONY: picture test-tools image deploy example undeploy docs help demo release publish test test-all test-unmended test-release test-real test-node test-neon soak envtest model simulate mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: picture image deploy example undeploy docs help demo release publish test test-all test-unmended test-release test-real test-node test-neon soak envtest model simulate mutants check build bench-transfer bench-control bench-restore crds

@@ -15,13 +15,11 @@ export const COMMON: TestUserConfig = {
     '--initial-old-space-size=512',
     '--min-semi-space-size=16',
     '--single-threaded-gc',
-    // Most code does not run long enough to repay its optimization. Later versions of Node have no such flag.
-    ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=1500000'] : []),
   ],
   // For two cores: many tests wait for a process, a lease or a grace period.
   maxWorkers: 5,
   // Keeps transformed modules between runs, by their content.
-  experimental: { fsModuleCache: true },
+  fsModuleCache: true,
   testTimeout: 5 * PATIENCE_MS,
   hookTimeout: 5 * PATIENCE_MS,
   teardownTimeout: PATIENCE_MS,
@@ -34,8 +32,7 @@ const files = filesOfTier(import.meta.dirname, process.env.TEST_TIER);
 const isolated = filesWithOwnProcess(import.meta.dirname, files);
 
 export default defineConfig({
-  // `using` and `await using` are lowered: Node 20 does not parse them.
-  oxc: { target: 'node20' },
+  oxc: { target: 'node26' },
   test: {
     ...COMMON,
     projects: [

@@ -82,7 +82,11 @@ async function compareSmall(bench: Bench, count: number) {
 async function compareLarge(bench: Bench, segments: number) {
   const site = await Site.lay(join(bench.root, 'large'), 1, activeWalBytes(segments));
   await using common = await commonRuns(bench, site);
-  const start = { run: async () => void (await runProgram(['restore', '--help'])) };
+  const start = {
+    run: async () => {
+      await runProgram(['restore', '--help']);
+    },
+  };
   const runs = { start, directWrites: directWritesRun(site), ...common.runs };
   const rounds = await runInRounds(`${segments} segments`, runs, common.donors);
   const gib = (segments * SEGMENT_BYTES) / 2 ** 30;
@@ -141,7 +145,9 @@ async function compareIntact({ kind, root }: Bench, count: number) {
 async function commonRuns({ kind, onPeakMib }: Bench, site: Site) {
   const twins = [await site.twinOf(0), await site.twinOf(1)];
   const donors: ServerProcess[] = [];
-  const stop = async () => void (await Promise.all(donors.map((donor) => donor[Symbol.asyncDispose]())));
+  const stop = async () => {
+    await Promise.all(donors.map((donor) => donor[Symbol.asyncDispose]()));
+  };
   try {
     for (const at of [0, 1]) donors.push(await startDonor(kind, site.donor(at), at + 1));
     for (const [at, twin] of twins.entries()) donors.push(await startDonor(kind, twin, at + 1, { hasTls: true }));

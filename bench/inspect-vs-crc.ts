@@ -52,7 +52,7 @@ async function checksum(paths: readonly string[]): Promise<void> {
     const file = await open(path);
     try {
       let crc = 0;
-      for (let position = 0; ; ) {
+      for (let position = 0; ;) {
         const { bytesRead } = await file.read(buffer, 0, READ_BYTES, position);
         if (bytesRead === 0) break;
         crc = crc32c(bytesRead === READ_BYTES ? buffer : buffer.subarray(0, bytesRead), crc);

@@ -62,7 +62,7 @@ export class TimelineWatch {
     signal: AbortSignal,
   ): Promise<void> {
     using deadline = startDeadline(timeoutMs, what, signal);
-    const { promise, resolve, reject } = deferred();
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     const check = () => predicate(this.timelines()) && resolve();
     const onAbort = () => reject(deadline.signal.reason as Error);
     deadline.signal.addEventListener('abort', onAbort, { once: true });
@@ -100,14 +100,4 @@ async function directoryBytes(path: string): Promise<number> {
 /** Empty when the directory does not exist, because the display must not end the demo. */
 function namesIn(path: string): Promise<string[]> {
   return readdir(path).catch(() => []);
-}
-
-function deferred() {
-  let resolve: () => void = () => undefined;
-  let reject: (error: Error) => void = () => undefined;
-  const promise = new Promise<void>((onDone, onError) => {
-    resolve = onDone;
-    reject = onError;
-  });
-  return { promise, resolve, reject };
 }

@@ -1,6 +1,6 @@
 # make image IMG=registry.example.com/safekeeper-operator:0.4.0
 # The first stage runs on the builder's own CPU, and the second runs no command, so no platform needs emulation.
-FROM --platform=$BUILDPLATFORM docker.io/library/node:24-bookworm-slim AS build
+FROM --platform=$BUILDPLATFORM docker.io/library/node:26-bookworm-slim AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
@@ -18,7 +18,7 @@ RUN cp -RL node_modules/koffi node_modules/@koromix node_modules/@node-rs /app/n
 RUN mkdir /app/bin && for name in safekeeper-operator kubectl-safekeepers; do ln -s ../dist/$name.js /app/bin/$name; done
 
 # Without the option Buildah 1.28 keeps the first stage's base, and only labels it as the other platform's.
-FROM --platform=$TARGETPLATFORM docker.io/library/node:24-bookworm-slim
+FROM --platform=$TARGETPLATFORM docker.io/library/node:26-bookworm-slim
 LABEL org.opencontainers.image.title="safekeeper-operator" \
       org.opencontainers.image.description="Restores Neon safekeeper timelines after a lost disk" \
       org.opencontainers.image.licenses="Apache-2.0"

@@ -47,7 +47,7 @@ const dropUnusedHttpClients = {
 
 /** Each of these imports would cost every command a tenth of its start, and a safekeeper waits for that of `restore`. */
 const ON_DEMAND = {
-  // From Node 22 on, an import reads all exports, and thereby loads Node's own fetch and web sockets.
+  // An import reads all exports, and thereby loads Node's own fetch and web sockets.
   'node:http': `module.exports = require('node:http');`,
   // It compiles Unicode's tables.
   'string-width': `module.exports = (text) => /^[ -~]*$/.test(text) ? text.length : require('string-width').default(text);`,
@@ -76,7 +76,7 @@ const { outputFiles, metafile } = await build({
   splitting: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   external: NATIVE,
   metafile: true,
   banner: {

@@ -4,7 +4,7 @@ import { steps } from './support/runner/step-reporter.ts';
 
 /** `make test-neon`: one history at a time, each against a whole Neon of its own. */
 export default defineConfig({
-  oxc: { target: 'node20' },
+  oxc: { target: 'node26' },
   test: {
     ...COMMON,
     include: ['test/neon/*.neon-test.ts'],

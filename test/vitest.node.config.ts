@@ -4,7 +4,7 @@ import { steps } from './support/runner/step-reporter.ts';
 
 /** `make test-node`: each step goes on where the one before it ended. */
 export default defineConfig({
-  oxc: { target: 'node20' },
+  oxc: { target: 'node26' },
   test: {
     ...COMMON,
     include: ['test/node/*.node-test.ts'],

@@ -3,7 +3,7 @@ import { COMMON } from '../vitest.config.ts';
 
 /** `make test-real`: what runs against both forms of the API server, and what makes sense on a real one alone. */
 export default defineConfig({
-  oxc: { target: 'node20' },
+  oxc: { target: 'node26' },
   test: {
     ...COMMON,
     include: [

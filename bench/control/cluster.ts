@@ -105,7 +105,7 @@ export async function createObjects(
 /** All timelines of a namespace, page by page. */
 export async function listTimelines(client: KubeClient, namespace: string): Promise<SafekeeperTimeline[]> {
   const all: SafekeeperTimeline[] = [];
-  for (let next: string | undefined; ; ) {
+  for (let next: string | undefined; ;) {
     const { items, metadata } = await client.list<SafekeeperTimeline>(TIMELINE_RESOURCE, { namespace }, next, NEVER);
     all.push(...items);
     next = metadata.continue;

@@ -56,7 +56,9 @@ export async function benchHealVsPulls(cluster: BenchCluster, root: string, ids:
     const ours = operatorRun(cluster, namespace, ids.length, loseDisk);
     const pulls = (atOnce: number): Run => ({
       prepare: loseDisk,
-      run: async () => void (await mapBounded(ids, atOnce, (id) => pullFromAny(recipient, [one, three], id))),
+      run: async () => {
+        await mapBounded(ids, atOnce, (id) => pullFromAny(recipient, [one, three], id));
+      },
     });
     return {
       heal_vs_pulls: await compareInPairs(`heal, donors: ${kind}`, ours, pulls(1), PAIRS),
@@ -96,7 +98,7 @@ function operatorRun(cluster: BenchCluster, namespace: string, count: number, lo
     run: async () => {
       const before = { ms: performance.now(), idleMs: idleCoreMs(), cpuMs: await cpuMs() };
       // Requests to the operator would slow it down.
-      for (const endMs = performance.now() + TIMEOUT_MS; meter.pulls.length < count && performance.now() < endMs; )
+      for (const endMs = performance.now() + TIMEOUT_MS; meter.pulls.length < count && performance.now() < endMs;)
         await pause(POLL_MS);
       await until('safekeeper_operator_recoveries_total', 'result="Recovered"', count);
       const ms = performance.now() - before.ms;

@@ -46,7 +46,7 @@ export async function runMinimalNodeController(
   namespace: string,
 ): Promise<ControllerCosts> {
   const script = join(import.meta.dirname, 'minimal-node-controller.ts');
-  return await run(process.execPath, ['--import=tsx', script], JSON.stringify({ url, ca, token, namespace }));
+  return await run(process.execPath, [script], JSON.stringify({ url, ca, token, namespace }));
 }
 
 async function run(program: string, flags: readonly string[], input = ''): Promise<ControllerCosts> {

@@ -79,7 +79,7 @@ export async function decide(session: Session, shown: OpenProposal, decision: De
   const { id } = shown.proposal;
   const deadlineMs = clock.monotonicMs() + limits.noticeTimeoutMs;
   let { timeline } = shown;
-  for (let attempt = 1; ; ) {
+  for (let attempt = 1; ;) {
     const status = timeline.status ?? {};
     const written = timeline.metadata.annotations?.[decision.annotation];
     const isHandled = decision.handled(status) === id;

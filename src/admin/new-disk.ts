@@ -131,7 +131,7 @@ function alternativeTo(
 async function carryOut(session: Session, disk: NewDisk, flags: NewDiskOptions): Promise<DiskStep> {
   const { client, namespace, console, clock, signal } = session;
   let deletions = 0;
-  for (const endMs = clock.monotonicMs() + STEPS_TIMEOUT_MS; ; ) {
+  for (const endMs = clock.monotonicMs() + STEPS_TIMEOUT_MS; ;) {
     const step = planNewDisk(
       await readFacts(session, await findCluster(session, flags.cluster), disk.safekeeper, disk),
     );

@@ -60,7 +60,7 @@ async function digest(
   if (localStartLsn === INVALID_LSN) throw unreadable('state uninitialized, no data to read');
   const hash = createHash('sha256');
   using buffer = memory.readBuffers.take();
-  for (let position = from; position < until; ) {
+  for (let position = from; position < until;) {
     if (position < localStartLsn) throw unreadable('WAL segment is not found');
     const segment = segmentNumber(position, server.walSegmentSize);
     // Safekeepers look for the files in this order.

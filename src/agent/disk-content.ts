@@ -99,7 +99,7 @@ async function countZeroes(
 
 async function dataExtents(file: OpenFile, sizeBytes: number): Promise<Array<{ start: number; end: number }>> {
   const extents: Array<{ start: number; end: number }> = [];
-  for (let start = 0; start < sizeBytes; ) {
+  for (let start = 0; start < sizeBytes;) {
     const extent = await file.extentAt(start);
     const end = Math.min(extent.end, sizeBytes);
     if (extent.kind === 'Data') extents.push({ start, end });
@@ -160,7 +160,7 @@ class ZeroScan implements Disposable {
    */
   private zeroBytes(piece: Buffer, side: 'Start' | 'End'): number {
     let known = 0;
-    for (let step = piece.length; step > 0; ) {
+    for (let step = piece.length; step > 0;) {
       const from = side === 'Start' ? known : piece.length - known - step;
       const isZero = step <= piece.length - known && piece.compare(this.zeros, 0, step, from, from + step) === 0;
       if (isZero) known += step;

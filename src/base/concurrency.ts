@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { assert } from './assert.ts';
 
 /**
@@ -52,8 +51,6 @@ export class Semaphore {
       this.free--;
       return this.permit();
     }
-    // Many waiters may share a signal, and each removes its listener again: this is no leak.
-    setMaxListeners(0, signal);
     await new Promise<void>((resolve, reject) => {
       const onAbort = () => {
         const at = this.waiters.indexOf(onPermit);

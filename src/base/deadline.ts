@@ -1,4 +1,3 @@
-import { getMaxListeners, setMaxListeners } from 'node:events';
 import { TIMER_MS_MAX } from './clock.ts';
 import { Failure } from './failure.ts';
 
@@ -30,12 +29,8 @@ export function useTimers(start: StartTimer): Disposable {
   return { [Symbol.dispose]: () => void (current = previous) };
 }
 
-/** Node 20 warns of more than ten listeners, newer versions do not. */
-const MAY_WARN = getMaxListeners(new AbortController().signal) !== 0;
-
 /** For work that has a deadline of its own, and that no single caller may end. */
 export const NEVER_ABORTED = new AbortController().signal;
-allowManyListeners(NEVER_ABORTED);
 
 /** The part of an AbortSignal that a wait needs. */
 export interface Abortable {
@@ -59,8 +54,6 @@ export interface Deadline extends Disposable {
  */
 export function startDeadline(timeoutMs: number, what: string, parent: AbortSignal): Deadline {
   const controller = new AbortController();
-  allowManyListeners(parent);
-  allowManyListeners(controller.signal);
   let over = false;
   const onParentAbort = () => controller.abort(parent.reason);
   const onTimeout = () => controller.abort(deadlineExceeded(what, timeoutMs));
@@ -79,11 +72,6 @@ export function startDeadline(timeoutMs: number, what: string, parent: AbortSign
       parent.removeEventListener('abort', onParentAbort);
     },
   };
-}
-
-/** Many deadlines may share a parent, and each removes its listener again: this is no leak. */
-export function allowManyListeners(signal: AbortSignal): void {
-  if (MAY_WARN) setMaxListeners(0, signal);
 }
 
 export function deadlineExceeded(what: string, timeoutMs: number): Failure {

@@ -52,10 +52,7 @@ export function whyUnusable(error: unknown): string {
 
 /** The original error, when another one was thrown while cleaning up after it. */
 export function firstError(error: unknown): unknown {
-  // Compares the name, because Node 20 has no such class and every compiler brings its own.
-  return error instanceof Error && error.name === 'SuppressedError' && 'suppressed' in error
-    ? firstError(error.suppressed)
-    : error;
+  return error instanceof SuppressedError ? firstError(error.suppressed) : error;
 }
 
 /** The `code` of a Node system or library error (`ENOENT`, `ECONNREFUSED`, …), if it has one. */

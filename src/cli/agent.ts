@@ -145,7 +145,7 @@ async function serve(flags: AgentFlags): Promise<void> {
     if (error !== stop.reason) throw error;
   } finally {
     // An open channel would keep the process running.
-    if (process.connected) process.disconnect();
+    if (process.connected) process.disconnect?.();
   }
 }
 

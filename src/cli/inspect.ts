@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { systemClock } from '../base/clock.ts';
 import { badUsage, errorCode } from '../base/failure.ts';
@@ -77,8 +76,6 @@ export function inspectCommand(): Command {
 async function inspect(dataDirectory: string, flags: InspectFlags): Promise<number> {
   const output = openOutput(process.stdout);
   const signal = AbortSignal.any([stopSignal(), output.closed]);
-  // All running work listens; its amount is bounded elsewhere.
-  setMaxListeners(0, signal);
   const write = (text: string) => output.write(text, signal);
   const view = wantsJson(flags)
     ? new InspectJson(write)

@@ -192,7 +192,7 @@ async function operate(flags: OperatorFlags): Promise<number> {
     return 1;
   } finally {
     // An open channel would keep the process running.
-    if (process.connected) process.disconnect();
+    if (process.connected) process.disconnect?.();
   }
 }
 

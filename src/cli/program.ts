@@ -1,5 +1,5 @@
 import { Command, CommanderError } from 'commander';
-import { version } from '../../package.json';
+import { version } from '../base/version.ts';
 import { printableOutput } from '../base/text.ts';
 import { commandFirst } from './process/arguments.ts';
 import { EXIT, exitCodeOf, finalText } from './process/errors.ts';

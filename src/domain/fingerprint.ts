@@ -112,5 +112,4 @@ export interface SharedCommit {
  * diverge at `forkLsn`, and up to `lsn` the pageserver is proven to have only the old history.
  */
 export type Join =
-  | { readonly kind: 'OneHistory' | 'Unknown' }
-  | { readonly kind: 'Joined'; readonly forkLsn: Lsn; readonly lsn: Lsn };
+  { readonly kind: 'OneHistory' | 'Unknown' } | { readonly kind: 'Joined'; readonly forkLsn: Lsn; readonly lsn: Lsn };

@@ -30,7 +30,11 @@ export interface ConnectionOptions {
   readonly onPooled?: (socket: Socket) => void;
 }
 
+/** Downloads read HTTP/1.1 from the socket themselves, and the limit on connections is meant to limit concurrent requests too. */
+const ONLY_HTTP_1 = { allowH2: false };
+
 const COMMON = {
+  ...ONLY_HTTP_1,
   pipelining: 1,
   // This program has its own deadlines: a pull may send nothing for the whole transfer.
   headersTimeout: 0,
@@ -110,8 +114,12 @@ function openProxy(options: ConnectionOptions, proxy: URL, common: typeof COMMON
     uri: proxy.href,
     // A proxy reads plain HTTP itself, and may refuse tunnels for it.
     proxyTunnel: false,
-    proxyTls: { timeout, ...(proxy.protocol === 'https:' ? { secureContext: defaultSecureContext() } : {}) },
-    requestTls: { timeout, secureContext: secureContextOf(options), ...verificationOf(options) },
+    proxyTls: {
+      ...ONLY_HTTP_1,
+      timeout,
+      ...(proxy.protocol === 'https:' ? { secureContext: defaultSecureContext() } : {}),
+    },
+    requestTls: { ...ONLY_HTTP_1, timeout, secureContext: secureContextOf(options), ...verificationOf(options) },
   });
 }
 
@@ -136,6 +144,7 @@ function connectWith(options: ConnectionOptions, tls: ClientTls): buildConnector
   const { refuses } = options;
   const lookup = refuses === undefined ? options.lookup : lookupWithout(refuses, options.lookup);
   const common = {
+    ...ONLY_HTTP_1,
     timeout: limits.probeTimeoutMs,
     ...verificationOf(options),
     ...(lookup === undefined ? {} : { lookup }),

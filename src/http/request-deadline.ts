@@ -1,5 +1,5 @@
 import { TIMER_MS_MAX } from '../base/clock.ts';
-import { type Abortable, allowManyListeners, deadlineExceeded, startTimer, type Timer } from '../base/deadline.ts';
+import { type Abortable, deadlineExceeded, startTimer, type Timer } from '../base/deadline.ts';
 
 /**
  * Like `startDeadline`, for the steps of one request. It has no AbortController, which costs as much CPU time as parsing
@@ -15,7 +15,6 @@ export class RequestDeadline implements Abortable, Disposable {
   constructor(timeoutMs: number, what: string, parent: AbortSignal) {
     this.parent = parent;
     this.timer = startTimer(Math.min(timeoutMs, TIMER_MS_MAX), () => this.abort(deadlineExceeded(what, timeoutMs)));
-    allowManyListeners(parent);
     if (parent.aborted) this.onParentAbort();
     else parent.addEventListener('abort', this.onParentAbort);
   }

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { Failure } from '../base/failure.ts';
 import { localAddressOf, READ_BYTES } from './socket-reader.ts';
 
@@ -77,21 +76,11 @@ export class TlsReader implements Disposable {
   }
 }
 
-let closedPort: MessagePort | undefined;
-
-/**
- * Node allocates each chunk, and V8 would collect the whole heap for every 15 MiB of them. Memory that is transferred to a
- * closed port is freed at once; Node 20 has no `ArrayBuffer.transfer`.
- */
+/** Node allocates each chunk, and V8 would collect the whole heap for every 15 MiB of them. This frees their memory at once. */
 function free(chunks: readonly Buffer[]): void {
-  if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1;
-    closedPort.close();
+  for (const { buffer, length } of chunks) {
+    if (buffer instanceof ArrayBuffer && !buffer.detached && buffer.byteLength === length) buffer.transfer(0);
   }
-  const owned = chunks.flatMap(({ buffer, length }) =>
-    buffer instanceof ArrayBuffer && buffer.byteLength === length ? [buffer] : [],
-  );
-  closedPort.postMessage(undefined, owned);
 }
 
 const CLOSED = new Failure('Unreachable', 'the connection was closed');

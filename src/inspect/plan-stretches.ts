@@ -28,7 +28,7 @@ export function planStretches(controlFile: ControlFile, run: SegmentRange): WalS
   const common = { walSegmentSize, pgVersion, systemId };
   const stretches: WalStretch[] = [];
   const end = minLsn(commitLsn, runEnd);
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const limitLsn = minLsn(end, nextCut(at, walSegmentSize));
     stretches.push({ ...common, startLsn: at, insideRecord: at > start || !startsHere, limitLsn });
     at = limitLsn;

@@ -1,4 +1,4 @@
-import { version } from '../../package.json';
+import { version } from '../base/version.ts';
 import { startDeadline } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
 import { parseJson } from '../base/json.ts';

@@ -50,7 +50,7 @@ export class RecoveryEngine {
     signal: AbortSignal,
     mayRead: (wanted: Inspect, planned: Planned) => boolean = () => true,
   ): Promise<Planned> {
-    for (let { evidence } = input; ; ) {
+    for (let { evidence } = input; ;) {
       const elapsedMs = this.site.source.clock.monotonicMs() - input.nowMs;
       const planned = planRecovery({ ...input, evidence, wallTimeMs: input.wallTimeMs + elapsedMs });
       const { disks } = this.site;

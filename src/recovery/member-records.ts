@@ -85,7 +85,7 @@ class StreamedWal implements WalSource, Disposable {
       this.current = { ...(await this.connect(position)), position, rest: new Uint8Array(0) };
     }
     const { current } = this;
-    for (let at = 0; at < count; ) {
+    for (let at = 0; at < count;) {
       if (current.rest.length === 0) current.rest = await untilAborted(current.stream.read(), this.signal);
       const piece = current.rest.subarray(0, count - at);
       buffer.set(piece, at);

@@ -43,7 +43,7 @@ export async function letCatchUp(
   const first = lagOf(intent, reads);
   if (first === undefined || !isFarBehind(first)) return reads;
   const sinceMs = source.clock.monotonicMs();
-  for (let previous = first; ; ) {
+  for (let previous = first; ;) {
     await source.clock.sleep(READ_INTERVAL_MS, signal);
     reads = await readReplicas(source, intent.raised, signal);
     const now = lagOf(intent, reads);

@@ -43,7 +43,7 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
       const target = client.getBlobClient(to);
       const copy = await target.beginCopyFromURL(client.getBlobClient(from).url, { abortSignal });
       // Within an account the copy is normally whole with the first response.
-      for (let status = copy.isDone() ? 'success' : 'pending'; status !== 'success'; ) {
+      for (let status = copy.isDone() ? 'success' : 'pending'; status !== 'success';) {
         if (status !== 'pending') throw new Error(`the copy has ended as ${status}`);
         await sleep(COPY_POLL_MS, undefined, { signal: abortSignal });
         // Without a status another upload has replaced the copy.

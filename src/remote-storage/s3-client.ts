@@ -10,8 +10,6 @@ const REGION_OF_OTHER_SERVICES = 'us-east-1';
 /** Import this module only when needed: the SDK takes a third of a second to load. */
 export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Location): StorageService {
   const signedFor = region ?? (endpoint === undefined ? undefined : REGION_OF_OTHER_SERVICES);
-  // The SDK would warn users of Node 20 about its own later versions.
-  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
   const client = new S3Client({
     ...(signedFor === undefined ? {} : { region: signedFor }),
     ...(endpoint === undefined ? {} : { endpoint }),
@@ -46,7 +44,9 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
       if (copy?.ETag === undefined && copy?.LastModified === undefined) throw notFromS3('does not confirm the copy');
     },
     // The response to HEAD would not tell a missing bucket from a missing object, nor why access is denied.
-    find: async (key, abortSignal) => void (await read(key, 0, 1, abortSignal)),
+    find: async (key, abortSignal) => {
+      await read(key, 0, 1, abortSignal);
+    },
     read,
     list: async (prefix, token, abortSignal) => {
       const page = token === undefined ? {} : { ContinuationToken: token };

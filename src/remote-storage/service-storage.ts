@@ -87,7 +87,7 @@ export class ServiceStorage implements RemoteStorage {
 
   async *list(prefix: string, signal: AbortSignal): AsyncGenerator<RemoteObject> {
     const whole = this.key(prefix);
-    for (let token: string | undefined; ; ) {
+    for (let token: string | undefined; ;) {
       const page = await this.send(`listing ${prefix}`, prefix, signal, (service, abortSignal) =>
         service.list(whole, token, abortSignal),
       );

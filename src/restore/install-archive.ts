@@ -64,7 +64,7 @@ export async function installArchive(
   const arrived = await stageWhileAsking(map, opened, options, signal);
   if (arrived.kind === 'Refused') return arrived;
   await using staged = arrived.staged;
-  for (let discarded = 0; ; ) {
+  for (let discarded = 0; ;) {
     const decision = await untilAct(options, signal);
     if (decision.kind === 'AllLost') return await installAlone(map, staged, options, signal);
     if (decision.kind !== 'Act') return decision;

@@ -58,7 +58,7 @@ export async function hasPageserverCommit(
 export async function differsFrom(known: Fingerprint, objects: UploadedObjects): Promise<boolean> {
   const hash = createHash('sha256');
   // The fingerprint's WAL may span two segments.
-  for (let from = known.fromLsn; from < known.lsn; ) {
+  for (let from = known.fromLsn; from < known.lsn;) {
     const offset = Number(from % BigInt(SEGMENT_BYTES));
     const sizeBytes = Math.min(Number(known.lsn - from), SEGMENT_BYTES - offset, Number(PIECE_BYTES));
     hash.update(await objects.read(segmentNumber(from, SEGMENT_BYTES), offset, sizeBytes));

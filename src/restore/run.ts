@@ -96,11 +96,7 @@ export class Run {
           : await waits.ask(id.tenantId, () => ownership.of(ownId, id, -Infinity, signal, question), signal),
       claimDirectory: () => (claiming ??= options.own.claim(ownId)),
       probes: new Semaphore(PROBES_AT_ONCE),
-      permitsOf: (donor) => {
-        const known = permits.get(donor) ?? new Semaphore(perDonorMax);
-        permits.set(donor, known);
-        return known;
-      },
+      permitsOf: (donor) => permits.getOrInsertComputed(donor, () => new Semaphore(perDonorMax)),
     };
   }
 

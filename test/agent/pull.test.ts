@@ -19,7 +19,12 @@ const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const PLACED: PlacedTimeline = { snapshot: 'resident_14_segments', timelineId: TIMELINE };
 
 function startDonor(placed: PlacedTimeline = PLACED, options: TestAgentOptions = {}): Promise<TestAgent> {
-  return startTestAgent({ prepare: async (directory) => void (await placeTimeline(directory, placed)), ...options });
+  return startTestAgent({
+    prepare: async (directory) => {
+      await placeTimeline(directory, placed);
+    },
+    ...options,
+  });
 }
 
 function pullBody(hosts: readonly string[], timelineId = TIMELINE): string {

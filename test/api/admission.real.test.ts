@@ -51,7 +51,9 @@ describe('a real API server accepts', () => {
 
 test.each(['tenantId', 'timelineId'])('%s never changes', async (field) => {
   await api.post(TIMELINES, here(timelineObject()));
-  onTestFinished(async () => void (await api.send('DELETE', `${TIMELINES}/a`)));
+  onTestFinished(async () => {
+    await api.send('DELETE', `${TIMELINES}/a`);
+  });
   const changed = await api.mergePatch(`${TIMELINES}/a`, { spec: { [field]: '0'.repeat(32) } });
   expect(changed).toMatchObject({ status: 422, body: { message: expect.stringContaining(`${field} is immutable`) } });
   const paused = await api.mergePatch(`${TIMELINES}/a`, { spec: { paused: true } });

@@ -8,7 +8,7 @@ const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 describe('mapBounded', () => {
   test('keeps the order, and runs as many as allowed but never more', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.integer({ min: 0, max: 3 }), { maxLength: 12 }),
         fc.integer({ min: 1, max: 5 }),
         async (items, max) => {

@@ -18,8 +18,8 @@ test.each([
   expect(semanticEqual(a, b)).toBe(same);
 });
 
-test('a value equals itself after serialization', () => {
-  fc.assert(
+test('a value equals itself after serialization', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       expect(semanticEqual(value, JSON.parse(JSON.stringify(value)))).toBe(true);
     }),

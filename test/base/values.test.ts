@@ -65,7 +65,7 @@ describe('failures', () => {
     expect(errorCode({ code: 'ECONNREFUSED' })).toBeUndefined();
   });
 
-  test('are described without throwing, whatever was thrown and however deep', () => {
+  test('are described without throwing, whatever was thrown and however deep', async () => {
     const circular: Record<string, unknown> = {};
     circular.self = circular;
     const endless = new Error('again');
@@ -74,7 +74,7 @@ describe('failures', () => {
     for (const value of thrown) expect(typeof describeError(value)).toBe('string');
     expect(describeError('text')).toBe('text');
     expect(describeError(endless)).toBe('again');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.anything(), (value) => {
         expect(typeof describeError(value)).toBe('string');
       }),

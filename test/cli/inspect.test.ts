@@ -254,7 +254,9 @@ describe('bad usage is one line and exit code 2', () => {
 test('reads a directory that an agent serves, reports that, and changes nothing', async () => {
   await using agent = await startTestAgent({
     id: 4,
-    prepare: async (directory) => void (await placeTimeline(directory, { snapshot: 'resident_partial' })),
+    prepare: async (directory) => {
+      await placeTimeline(directory, { snapshot: 'resident_partial' });
+    },
   });
   const before = await snapshotOf(agent.dataDirectory);
   const { code, output } = await run(agent.dataDirectory, '--deep');

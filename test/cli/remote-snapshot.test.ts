@@ -105,8 +105,8 @@ test('a timeline that every safekeeper has lost comes back from what they had up
 
 test('with a replica left, --all-lost accepts no older archive', async () => {
   await snapshot('--since', '0/5000000');
-  const prepare = async (data: string) =>
-    void (await placeTimeline(data, {
+  const prepare = async (data: string) => {
+    await placeTimeline(data, {
       snapshot: 'resident_14_segments',
       timelineId: TIMELINE,
       change: (controlFile) => ({
@@ -114,7 +114,8 @@ test('with a replica left, --all-lost accepts no older archive', async () => {
         term: 9n as typeof controlFile.term,
         termHistory: [{ term: 9n as typeof controlFile.term, lsn: controlFile.timelineStartLsn }],
       }),
-    }));
+    });
+  };
   await using first = await startTestAgent({ id: 1, prepare });
   await using second = await startTestAgent({ id: 2, prepare });
   const data = join(directory, 'data');

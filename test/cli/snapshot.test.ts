@@ -64,7 +64,11 @@ async function expectWhole(archive: Buffer, from: string): Promise<void> {
 
 describe('a timeline becomes a file', () => {
   test('from an agent, and the file is what the wire had', async () => {
-    await using agent = await startTestAgent({ prepare: async (data) => void (await place(data)) });
+    await using agent = await startTestAgent({
+      prepare: async (data) => {
+        await place(data);
+      },
+    });
     const { code, output, errors } = await runHere(['snapshot', NAME, '--from', agent.url, '--for', '4', '--to', file]);
     expect({ code, output: output.length }, errors).toEqual({ code: 0, output: 0 });
     expect(JSON.parse(errors)).toMatchObject({
@@ -199,7 +203,12 @@ describe('a snapshot that does not come whole', () => {
 
   test('because it was killed leaves nothing under the name', async () => {
     const { afterSnapshotList, reached } = gate();
-    await using agent = await startTestAgent({ afterSnapshotList, prepare: async (data) => void (await place(data)) });
+    await using agent = await startTestAgent({
+      afterSnapshotList,
+      prepare: async (data) => {
+        await place(data);
+      },
+    });
     const child = startBuilt(['snapshot', NAME, '--from', agent.url, '--for', '4', '--to', file]);
     const end = ended(child);
     await reached();
@@ -211,7 +220,12 @@ describe('a snapshot that does not come whole', () => {
 
   test('because it was interrupted leaves nothing at all', async () => {
     const { afterSnapshotList, reached } = gate();
-    await using agent = await startTestAgent({ afterSnapshotList, prepare: async (data) => void (await place(data)) });
+    await using agent = await startTestAgent({
+      afterSnapshotList,
+      prepare: async (data) => {
+        await place(data);
+      },
+    });
     const child = startBuilt(['snapshot', NAME, '--from', agent.url, '--for', '4', '--to', file]);
     const end = ended(child);
     await reached();
@@ -282,7 +296,12 @@ describe('bad input is one clear line', () => {
     writeFileSync(key, right.publicKey);
     const source = { read: readTexts, clock: systemClock, log: silentLog };
     const tokens = new TokenVerifier(await openPublicKeys(key, source), systemClock);
-    await using agent = await startTestAgent({ tokens, prepare: async (data) => void (await place(data)) });
+    await using agent = await startTestAgent({
+      tokens,
+      prepare: async (data) => {
+        await place(data);
+      },
+    });
     const argv = [NAME, '--from', agent.url, '--for', '4', '--to', file];
     const refused = await wrong.issue({ scope: 'safekeeperdata' });
     await expectLine(argv, 1, /responded 403/, { SAFEKEEPER_AUTH_TOKEN: refused });

@@ -21,7 +21,7 @@ async function sparseFile(places: ReadonlyArray<readonly [from: number, to: numb
 async function extents(path: string): Promise<Extent[]> {
   await using file = await nodeFileSystem.open(path, 'Read');
   const found: Extent[] = [];
-  for (let position = 0; position < 8 * MIB; ) {
+  for (let position = 0; position < 8 * MIB;) {
     const extent = await file.extentAt(position);
     found.push(extent);
     position = extent.end;

@@ -25,8 +25,8 @@ test('safekeeper ids are unsigned 64-bit numbers', () => {
   }
 });
 
-test('LSNs are read as written, and nothing else is one', () => {
-  fc.assert(
+test('LSNs are read as written, and nothing else is one', async () => {
+  await fc.assert(
     fc.property(lsns(), (value) => {
       expect(parseLsn(formatLsn(value))).toBe(value);
     }),
@@ -75,12 +75,12 @@ test('the most advanced donor: the log comes before the vote, the vote before th
   }
 });
 
-test('the possible donors do not depend on the order of the candidates; equals are sorted by what they know, then by id', () => {
+test('the possible donors do not depend on the order of the candidates; equals are sorted by what they know, then by id', async () => {
   const candidates = fc.uniqueArray(
     fc.record({ number: fc.nat(9), status: statuses(fc.constant(configuration(1, [1]))) }),
     { selector: ({ number }) => number, minLength: 1, maxLength: 5 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(candidates, (list) => {
       const all = list.map(({ number, status }) => ({ ...status, id: id(number) }));
       expect(mostAdvanced(all.toReversed())).toEqual(mostAdvanced(all));

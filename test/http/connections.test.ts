@@ -115,7 +115,10 @@ test('a proxy reads plain requests, and tunnels those over TLS', async () => {
 test('large responses are bounded together, and free their share when they end', async () => {
   const body = Buffer.alloc(25 * 1024 * 1024);
   const port = await listen(
-    createHttpServer(({ url }, response) => void (url === '/whole' ? response.end(body) : response.write(body))),
+    createHttpServer(({ url }, response) => {
+      if (url === '/whole') response.end(body);
+      else response.write(body);
+    }),
   );
   const [client, stop] = [clientWith({}), new AbortController()];
   const read = (path: string, until: AbortSignal) =>

@@ -98,7 +98,8 @@ describe('a download', () => {
     let taken = 0;
     let takenAtMs = performance.now();
     await using server = await serve((_, response) => {
-      const more = () => {
+      const more = (error?: Error | null) => {
+        if (error) return;
         taken += MIB;
         takenAtMs = performance.now();
         response.write(Buffer.alloc(MIB), more);

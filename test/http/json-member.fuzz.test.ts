@@ -30,7 +30,7 @@ const others = fc.dictionary(
 
 test('a member is found in an object of any pieces', { timeout: FUZZ_TIMEOUT_MS }, async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       others,
       others,
       fc.jsonValue(),

@@ -223,8 +223,8 @@ describe.each(PARSERS)('$name ($reason)', (parser) => {
 
   test(
     'is read or refused, whatever it contains',
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(fc.oneof({ weight: 9, arbitrary: texts(parser.example) }, fc.string()), (text) =>
           expectTakenOrRefused(parser, text),
         ),
@@ -271,8 +271,8 @@ describe.each(LARGE)('a large body of a %s', (name, key) => {
 
 test(
   'every JSON text of any values passes the lossless parser unchanged',
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(fc.json({ maxDepth: 5 }), (text) => {
         fc.pre(!text.includes('__proto__'));
         const again = JSON.parse(stringifyLosslessJson(parseLosslessJson(text))) as unknown;
@@ -286,10 +286,10 @@ test(
 
 test(
   'a debug dump query is read or refused',
-  () => {
+  async () => {
     const names = fc.constantFrom('dump_all', 'dump_memory', 'tenant_id', 'timeline_id', 'x', '__proto__', 'toString');
     const values = fc.oneof(fc.constantFrom('true', 'false', '', ID.tenantId), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(names, values), { maxLength: 5 }), (pairs) => {
         const query = new URLSearchParams(pairs);
         const error = refusalOf(() => parseDebugDumpQuery(query), '');

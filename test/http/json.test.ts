@@ -15,9 +15,9 @@ test('64-bit integers stay exact in both directions', () => {
   expect(stringifyLosslessJson(parseLosslessJson(text))).toBe(text);
 });
 
-test('other values are written and read like by JSON', () => {
+test('other values are written and read like by JSON', async () => {
   const plain = fc.jsonValue({ maxDepth: 4 }).filter((value) => !JSON.stringify(value).includes('__proto__'));
-  fc.assert(
+  await fc.assert(
     fc.property(plain, (value) => {
       const text = JSON.stringify(value);
       expect(stringifyLosslessJson(parseLosslessJson(text))).toBe(text);
@@ -64,14 +64,14 @@ describe('a key that is a prototype', () => {
     expect(() => parseLosslessJson(text)).toThrow(expect.objectContaining({ reason: 'InvalidJson', retry: 'never' }));
   });
 
-  test('is refused in every form', () => {
+  test('is refused in every form', async () => {
     const written = fc.tuple(
       ...Array.from('__proto__', (letter) => {
         const hex = letter.charCodeAt(0).toString(16).padStart(4, '0');
         return fc.constantFrom(letter, `\\u${hex}`, `\\u${hex.toUpperCase()}`);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(written, (letters) => {
         expect(() => parseLosslessJson(`{"${letters.join('')}":{}}`)).toThrow(/__proto__/);
       }),

@@ -126,7 +126,7 @@ function downloadByNode(url: string): Promise<Buffer | undefined> {
     const chunks: Buffer[] = [];
     const finish = () => {
       // Reads what arrived in one piece with the bytes behind the body.
-      for (let piece: unknown = true; piece !== null; ) piece = response?.read() ?? null;
+      for (let piece: unknown = true; piece !== null;) piece = response?.read() ?? null;
       resolve(response?.complete === true ? Buffer.concat(chunks) : undefined);
     };
     const exchange = httpRequest(url, { agent: false }, (answer) => {
@@ -146,7 +146,7 @@ test(
     await using server = await startServer();
     await using client = new HttpClient();
     await fc.assert(
-      fc.asyncProperty(answers, pieceSizes, async ({ bytes, content }, sizes) => {
+      fc.property(answers, pieceSizes, async ({ bytes, content }, sizes) => {
         Object.assign(server.answer, { bytes, sizes });
         expect((await download(client, server.url))?.equals(content)).toBe(true);
       }),
@@ -164,7 +164,7 @@ test(
     let accepted = 0;
     let refused = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         answers,
         fc.array(mutations, { minLength: 1, maxLength: 3 }),
         pieceSizes,

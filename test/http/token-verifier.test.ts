@@ -99,8 +99,8 @@ describe('unusable keys are a Failure', () => {
     ['none', []],
     ['an empty file', ['']],
     ['not a key', ['hello']],
-    ['a private key', [issuer.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()]],
-    ['an RSA key', [rsa.export({ type: 'spki', format: 'pem' }).toString()]],
+    ['a private key', [issuer.privateKey.export({ type: 'pkcs8', format: 'pem' })]],
+    ['an RSA key', [rsa.export({ type: 'spki', format: 'pem' })]],
     ['a bad one among good ones', [issuer.publicKey, 'hello']],
   ])('%s', async (_, keys) => {
     await expect(verifier(keys)).rejects.toMatchObject({ reason: 'CredentialsInvalid' });

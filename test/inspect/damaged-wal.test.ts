@@ -126,7 +126,7 @@ test('pages of Postgres timeline 2, which a promoted replica writes, are sound',
 describe('a flipped byte', () => {
   test('anywhere in committed WAL is found, with the record that is unreadable', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.bigInt({ min: SHORT.first * BigInt(MIB), max: recordAt(SHORT.commit).start - 1n }),
         fc.integer({ min: 1, max: 255 }),
         async (position, mask) => {

@@ -56,23 +56,16 @@ test(
   async () => {
     const entries = fc.array(fc.tuple(names, contents), { maxLength: 12 });
     await fc.assert(
-      fc.asyncProperty(
-        entries,
-        entries,
-        entries,
-        anyControlFile,
-        fc.boolean(),
-        async (top, tenant, own, file, deep) => {
-          const tree = new Map<string, Buffer | 'Directory' | 'Other'>([[DATA, 'Directory']]);
-          for (const [name, content] of top) tree.set(`${DATA}/${name}`, content);
-          tree.set(`${DATA}/${TENANT}`, 'Directory');
-          for (const [name, content] of tenant) tree.set(`${DATA}/${TENANT}/${name}`, content);
-          tree.set(DIRECTORY, 'Directory');
-          tree.set(`${DIRECTORY}/${CONTROL_FILE_NAME}`, encodeControlFile(file));
-          for (const [name, content] of own) tree.set(`${DIRECTORY}/${name}`, content);
-          await inspectAndShow(tree, deep);
-        },
-      ),
+      fc.property(entries, entries, entries, anyControlFile, fc.boolean(), async (top, tenant, own, file, deep) => {
+        const tree = new Map<string, Buffer | 'Directory' | 'Other'>([[DATA, 'Directory']]);
+        for (const [name, content] of top) tree.set(`${DATA}/${name}`, content);
+        tree.set(`${DATA}/${TENANT}`, 'Directory');
+        for (const [name, content] of tenant) tree.set(`${DATA}/${TENANT}/${name}`, content);
+        tree.set(DIRECTORY, 'Directory');
+        tree.set(`${DIRECTORY}/${CONTROL_FILE_NAME}`, encodeControlFile(file));
+        for (const [name, content] of own) tree.set(`${DIRECTORY}/${name}`, content);
+        await inspectAndShow(tree, deep);
+      }),
       fuzzRuns(200),
     );
   },
@@ -84,7 +77,7 @@ test(
   async () => {
     const damage = fc.array(fc.tuple(fractions(), fc.uint8Array({ minLength: 1, maxLength: 100 })), { maxLength: 6 });
     await fc.assert(
-      fc.asyncProperty(fc.nat(), damage, anyControlFile, fractions(), async (seed, list, file, commitAt) => {
+      fc.property(fc.nat(), damage, anyControlFile, fractions(), async (seed, list, file, commitAt) => {
         const tree = new Map<string, Buffer | 'Directory' | 'Other'>([
           [DATA, 'Directory'],
           [`${DATA}/${TENANT}`, 'Directory'],

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,8 +8,6 @@ import type { StretchJob } from '../../src/inspect/check-stretch.ts';
 import { StretchThreads } from '../../src/inspect/stretch-threads.ts';
 
 const never = new AbortController().signal;
-// Like the command, because all running work listens.
-setMaxListeners(0, never);
 const job: StretchJob = {
   directory: '/nowhere',
   stretch: {

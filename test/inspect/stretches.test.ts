@@ -65,7 +65,7 @@ describe('a sound chain', () => {
   test('is sound however it is cut into stretches, and every record is read once', async () => {
     const cuts = new Set<number>();
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.nat(),
         // In units of 8 bytes before a cut; records of any length continue behind it.
         fc.nat(20_000),

@@ -15,9 +15,9 @@ test.each([
   expect(resourcePath(type, at, subresource)).toBe(path);
 });
 
-test('a key names its object', () => {
+test('a key names its object', async () => {
   const label = fc.stringMatching(/^[a-z]([-a-z0-9]{0,20}[a-z0-9])?$/);
-  fc.assert(
+  await fc.assert(
     fc.property(label, fc.option(label, { nil: undefined }), (name, namespace) => {
       const object = namespace === undefined ? { name } : { namespace, name };
       expect(nameOf(objectKey(object))).toEqual(object);

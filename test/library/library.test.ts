@@ -42,8 +42,9 @@ test('a snapshot that was cut is refused', async () => {
 });
 
 test('plans go by what the safekeepers say, and by how long they have said it', async () => {
-  const prepare = async (dataDirectory: string) =>
-    void (await placeTimeline(dataDirectory, { snapshot: SNAPSHOT, tenantId: TENANT, timelineId: TIMELINE }));
+  const prepare = async (dataDirectory: string) => {
+    await placeTimeline(dataDirectory, { snapshot: SNAPSHOT, tenantId: TENANT, timelineId: TIMELINE });
+  };
   await using agent = await startTestAgent({ prepare });
   const safekeeper = new Safekeeper({ url: agent.url });
   const timelines = [];

@@ -42,12 +42,13 @@ describe('as a library', () => {
   });
 
   test('the example finds a lost replica, and copies that of the donor, whichever safekeeper comes first', async () => {
-    const prepare = async (dataDirectory: string) =>
-      void (await placeTimeline(dataDirectory, {
+    const prepare = async (dataDirectory: string) => {
+      await placeTimeline(dataDirectory, {
         snapshot: 'resident_partial',
         tenantId: TENANT,
         timelineId: TIMELINE,
-      }));
+      });
+    };
     await using first = await startTestAgent({ id: 1, prepare });
     await using second = await startTestAgent({ id: 2, prepare });
     await using wiped = await startTestAgent({ id: 3 });

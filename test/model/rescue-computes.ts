@@ -42,15 +42,15 @@ export function knock(state: State, author: Author, index: number): string | und
       votes: {},
     });
   if (replica.isBorrowed || replica.term > (compute.term ?? Infinity))
-    return restart(), `${name}, and its walproposer restarts`;
-  if (compute.term !== undefined) return vote(state, author, [index]), name;
+    return (restart(), `${name}, and its walproposer restarts`);
+  if (compute.term !== undefined) return (vote(state, author, [index]), name);
   compute.greeted[index] = replica.term;
   if (Object.keys(compute.greeted).length < 2) return name;
   compute.term = Math.max(...Object.values(compute.greeted)) + 1;
   // Bounds the search: three terms after the old compute's. With two computes it is two, and the same after the fence.
   const lastTerm = Object.keys(computes).length < 2 ? 6 : compute.term < FENCE ? 5 : 2;
   if (compute.term % FENCE > lastTerm) return undefined;
-  return vote(state, author, Object.keys(compute.greeted).map(Number)), name;
+  return (vote(state, author, Object.keys(compute.greeted).map(Number)), name);
 }
 
 /** Requests go to all open connections at once, and so does the result of an election. */

@@ -32,7 +32,7 @@ export class RowPool {
       bundle: true,
       platform: 'node',
       format: 'esm',
-      target: 'node20',
+      target: 'node26',
       // Inlines the constants of the layout.
       minifySyntax: true,
       outfile,

@@ -16,7 +16,7 @@ export function shrink(search: Search, steps: readonly Step[]): Way {
   const model = new Model(search.variant, search.bounds);
   let shortest = replay(model, search, steps);
   if (shortest === undefined) throw new Error('the way to a violation cannot be gone again');
-  for (let before = Infinity; shortest.steps.length < before; ) {
+  for (let before = Infinity; shortest.steps.length < before;) {
     before = shortest.steps.length;
     for (let at = shortest.steps.length - 1; at >= 0; at--) {
       const shorter = replay(model, search, shortest.steps.toSpliced(at, 1));

@@ -15,7 +15,7 @@ const IS_WHOLE = process.env['HISTORIES'] === 'all';
 async function play(name: string, mode: Mode): Promise<Verdict> {
   const directory = mkdtempSync(join(tmpdir(), 'neon-'));
   const env = { ...process.env, HISTORY_DIRECTORY: directory, TMPDIR: directory };
-  const child = spawn(ISOLATE, [process.execPath, '--import=tsx', join(import.meta.dirname, 'play.ts'), name, mode], {
+  const child = spawn(ISOLATE, [process.execPath, join(import.meta.dirname, 'play.ts'), name, mode], {
     env,
   });
   const result = ended(child);

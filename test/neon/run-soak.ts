@@ -25,7 +25,7 @@ await setup();
 const directory = mkdtempSync(join(tmpdir(), 'neon-'));
 console.log(`make soak MINUTES=${minutes} SEED=${seed}, with logs in ${directory}`);
 const play = [join(import.meta.dirname, 'play.ts'), 'soak', 'Protected', `${minutes}`, `${seed}`];
-const { status, stdout } = spawnSync(ISOLATE, [process.execPath, '--import=tsx', ...play], {
+const { status, stdout } = spawnSync(ISOLATE, [process.execPath, ...play], {
   env: { ...process.env, HISTORY_DIRECTORY: directory, TMPDIR: directory },
   stdio: ['ignore', 'pipe', 'inherit'],
   timeout: (minutes + OVERTIME_MINUTES) * 60_000,

@@ -105,7 +105,7 @@ async function play(site: Site, minutes: number, seed: number): Promise<void> {
   const random = seededRandom(seed);
   const pick = <T>(all: readonly T[]) => all[randomInteger(random, 0, all.length - 1)]!;
   const samples: Footprint[] = [];
-  for (const endS = seconds() + minutes * 60; seconds() < endS; ) {
+  for (const endS = seconds() + minutes * 60; seconds() < endS;) {
     if (samples.length % ROUNDS_A_BRANCH === 0) await addBranch(site);
     while (site.branches.length > BRANCHES) await deleteOldestBranch(site);
     await site.untilWhole();

@@ -14,7 +14,9 @@ import {
 
 const MESSAGES = `kubectl get skt -n neon -o jsonpath={.items[*].status.message}`;
 
-beforeAll(async () => void (await run('make image deploy')));
+beforeAll(async () => {
+  await run('make image deploy');
+});
 
 beforeEach(async () => {
   explainFailure();

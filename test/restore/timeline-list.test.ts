@@ -51,9 +51,9 @@ test.each([
   expect(() => parseTimelineList(text, 'list')).toThrow(message);
 });
 
-test('no text in another cell changes the list', () => {
+test('no text in another cell changes the list', async () => {
   const name = fc.string({ unit: fc.constantFrom(...'#",;|/\t\n -a['.split('')) });
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, fc.constantFrom(',', ';', '\t', '|'), (first, second, delimiter) => {
       const row = (text: string, id: string) => [`"${text.replaceAll('"', '""')}"`, T, id];
       const text = [TITLES.split(','), row(first, A), row(second, B)].map((cells) => cells.join(delimiter)).join('\n');

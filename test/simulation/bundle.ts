@@ -34,7 +34,7 @@ export async function bundleSimulator(edits: readonly Edit[] = []): Promise<stri
     bundle: true,
     write: false,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     // Machine code, and SDKs that would be most of the bundle.
     external: ['koffi', '@node-rs/crc32', '@aws-sdk/*', '@azure/*'],
     plugins: [WITHOUT_KUBERNETES_LIBRARY, await substituting([...edits, ...TINY_LIMITS.map(makeAdjustable)])],

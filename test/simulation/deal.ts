@@ -29,7 +29,7 @@ export async function deal(
 
   // In the order of the entries, so that neither the summary nor the choice of what is shrunk depends on who was faster.
   const countVerdicts = () => {
-    for (let verdict; (verdict = uncounted.get(summary.count)); ) {
+    for (let verdict; (verdict = uncounted.get(summary.count));) {
       const entry = entries[summary.count]!;
       uncounted.delete(summary.count);
       summary.add(entry, verdict);

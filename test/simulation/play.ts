@@ -232,7 +232,7 @@ class Game {
       world.neon.liveTimelines.every((timeline) => isHealthy(world, timeline) && !hasBegunAgain(world, timeline));
     const activity = () =>
       `${this.outcome()}, ${referee.counts.fences} fences, ${isAllWell() && referee.counts.writes}`;
-    for (const endMs = world.time.nowMs + HEALING_S * 1_000; world.time.nowMs < endMs; ) {
+    for (const endMs = world.time.nowMs + HEALING_S * 1_000; world.time.nowMs < endMs;) {
       const before = activity();
       const roundS = world.inService.some(({ initContainer }) => initContainer) ? RESTORE_ROUND_S : ROUND_S;
       const isMoving = world.moves.some(({ from }) =>

@@ -102,7 +102,9 @@ test.each([{ oldSafekeepers: true }, { oldTombstones: true }])(
   (setup) =>
     hour({ source: 'Pods', ...setup }, async (it) => {
       let exclusions = 0;
-      it.world.neon.on('exclusion', () => void exclusions++);
+      it.world.neon.on('exclusion', () => {
+        exclusions++;
+      });
       await it.stopComputes();
       it.strike(ALL, 'Snapshot');
       await it.untilPlanned();

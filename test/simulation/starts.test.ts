@@ -188,7 +188,9 @@ test('a restart that cannot help is not repeated, and the status says why restor
     const [newer, third] = [world.neon.timelines[0]!, world.neon.safekeeper(3)];
     OF_UNKNOWN_VERSION.add(newer);
     let starts = 0;
-    world.neon.on('restored', () => void starts++);
+    world.neon.on('restored', () => {
+      starts++;
+    });
     world.restart(third, new Map());
     await world.pass(900);
     expect([starts, [...third.seals], third.disk.size]).toEqual([1, [newer], 1]);

@@ -10,7 +10,7 @@ export function bundleProgram(source: URL): string {
   const name = `../../node_modules/.cache/${basename(source.pathname, '.ts')}-${process.pid}.cjs`;
   const outfile = fileURLToPath(new URL(name, import.meta.url));
   beforeAll(async () => {
-    const common = { bundle: true, platform: 'node', target: 'node20', logLevel: 'error' } as const;
+    const common = { bundle: true, platform: 'node', target: 'node26', logLevel: 'error' } as const;
     await build({ ...common, entryPoints: [fileURLToPath(source)], outfile, external: ['@node-rs/crc32', 'koffi'] });
   });
   afterAll(() => rmSync(outfile, { force: true }));

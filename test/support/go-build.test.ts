@@ -60,7 +60,9 @@ test('a build that fails leaves nothing behind and says why', async () => {
 
 test('a build reports that Go is missing', async () => {
   vi.stubEnv('PATH', cacheHome);
-  const found = await buildOnce('thing-1', async () => void (await go(['version'])));
+  const found = await buildOnce('thing-1', async () => {
+    await go(['version']);
+  });
   expect(found).toEqual({ missing: 'thing-1 cannot be built: there is no Go on the PATH' });
 });
 
@@ -76,6 +78,8 @@ test('the rest of a killed build is removed a day later', async () => {
 test('a build that takes too long is given up', async () => {
   await writeFile(join(cacheHome, 'go'), '#!/bin/sh\nexec sleep 600\n', { mode: 0o755 });
   vi.stubEnv('PATH', `${cacheHome}:${process.env['PATH']}`);
-  const found = await buildOnce('thing-1', async () => void (await go(['build'], { timeoutMs: 200 })));
+  const found = await buildOnce('thing-1', async () => {
+    await go(['build'], { timeoutMs: 200 });
+  });
   expect(found).toEqual({ missing: 'thing-1 cannot be built: it takes too long on this machine' });
 });

@@ -12,7 +12,7 @@ export interface TokenIssuer {
 export function tokenIssuer(): TokenIssuer {
   const { publicKey, privateKey } = generateKeyPairSync('ed25519');
   return {
-    publicKey: publicKey.export({ type: 'spki', format: 'pem' }).toString(),
+    publicKey: publicKey.export({ type: 'spki', format: 'pem' }),
     privateKey,
     issue: (claims) => new SignJWT({ ...claims }).setProtectedHeader({ alg: 'EdDSA' }).sign(privateKey),
   };

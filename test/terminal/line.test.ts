@@ -29,8 +29,8 @@ describe('text on a terminal', () => {
     expect(text).toBe('a [31mb c d e f');
   });
 
-  test('is wrapped and clipped to any width, and only clipping loses something', () => {
-    fc.assert(
+  test('is wrapped and clipped to any width, and only clipping loses something', async () => {
+    await fc.assert(
       fc.property(ANY_TEXT, fc.integer({ min: 2, max: 30 }), (text, width) => {
         const lines = wrapWords(text.split(/ +/), ' ', width);
         const isOne = (line: string) => [...new Intl.Segmenter().segment(line)].length === 1;

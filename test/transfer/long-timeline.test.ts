@@ -35,7 +35,9 @@ test('a timeline that is too long for a snapshot is not asked for one: the error
 test('an agent sends it all the same: the safekeeper of its disk may not start any more', async () => {
   const snapshot = await recordedSnapshot('resident_14_segments');
   await using donor = await startTestAgent({
-    prepare: async (path) => void (await placeTimeline(path, { snapshot: 'resident_14_segments' })),
+    prepare: async (path) => {
+      await placeTimeline(path, { snapshot: 'resident_14_segments' });
+    },
   });
   await using data = await temporaryDirectory();
   await using recipient = await openRecipient(data.path);

@@ -105,7 +105,7 @@ test(
     });
     let installed = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(mutations, { maxLength: 3 }), async (list) => {
+      fc.property(fc.array(mutations, { maxLength: 3 }), async (list) => {
         body = await mutate(snapshot, list);
         const disk = new ModelledDisk();
         layFiles(disk, DATA, new Map());

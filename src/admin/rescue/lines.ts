@@ -120,11 +120,6 @@ function nameOf({ timeline }: Case): string {
 /** Groups the timelines by `keyOf`. Within each group, the timelines that lose the most WAL come first. */
 function groupsOf(cases: readonly Case[], keyOf: (each: Case) => string): Case[][] {
   const lost = ({ timeline }: Case) => timeline.status?.rescue?.walLostBytes ?? 0;
-  const groups = new Map<string, Case[]>();
-  for (const each of cases.toSorted((a, b) => lost(b) - lost(a))) {
-    const group = groups.get(keyOf(each)) ?? [];
-    group.push(each);
-    groups.set(keyOf(each), group);
-  }
-  return [...groups.values()];
+  const sorted = cases.toSorted((a, b) => lost(b) - lost(a));
+  return [...Map.groupBy(sorted, keyOf).values()];
 }

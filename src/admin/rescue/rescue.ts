@@ -191,7 +191,7 @@ async function follow(
   const startedMs = clock.monotonicMs();
   const names = new Set(decided.map(({ timeline }) => timeline.metadata.name));
   const problemsSinceMs = new Map<Case, number>();
-  for (let shown = ''; ; ) {
+  for (let shown = ''; ;) {
     const listedAtMs = clock.monotonicMs();
     const listed = await listTimelines(session, selector, ({ metadata }) => names.has(metadata.name));
     const current = new Map(listed.map((timeline) => [timeline.metadata.name, timeline]));

@@ -1,11 +1,10 @@
 /** Also in package.json, which npm only warns about. */
-const OLDEST = [20, 18] as const;
+const OLDEST = 26;
 
 /** Why this version of Node cannot run the program; undefined when it can. */
 export function explainOldNode(version: string): string | undefined {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  if (major > OLDEST[0] || (major === OLDEST[0] && minor >= OLDEST[1])) return undefined;
-  return `Node ${version} is too old: this program needs Node ${OLDEST.join('.')} or later`;
+  if (Number.parseInt(version, 10) >= OLDEST) return undefined;
+  return `Node ${version} is too old: this program needs Node ${OLDEST} or later`;
 }
 
 /** Call it before anything else is loaded, because an old Node cannot even parse the rest. */

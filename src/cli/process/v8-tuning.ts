@@ -9,7 +9,7 @@ const YOUNG_ENOUGH_BYTES = 8 * 1024 * 1024;
 export const OPERATOR_YOUNG_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 250;
 /** V8 prints an error for an unknown flag, and there is no way to ask before. This is the last version known to have all of ours. */
-const FLAGS_UNTIL = 13;
+const FLAGS_UNTIL = 14;
 
 /** Without the flag the program works as well, but takes more memory or time. */
 function setFlag(flag: string): void {

@@ -70,12 +70,8 @@ export function describeDeparted(count = 0): string[] {
 
 /** Groups missing timelines by reason. */
 function groupLacking(lacking: readonly Lacking[]): Array<{ readonly why: string; readonly ids: readonly string[] }> {
-  const idsByReason = new Map<string, string[]>();
-  for (const { outcome, ...id } of lacking) {
-    const why = `${outcome.reason}: ${outcome.message}`;
-    idsByReason.set(why, [...(idsByReason.get(why) ?? []), formatTenantTimelineId(id)]);
-  }
-  return [...idsByReason].map(([why, ids]) => ({ why, ids }));
+  const byReason = Map.groupBy(lacking, ({ outcome }) => `${outcome.reason}: ${outcome.message}`);
+  return [...byReason].map(([why, timelines]) => ({ why, ids: timelines.map(formatTenantTimelineId) }));
 }
 
 /** Remarks that the numbers do not show. */

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { describeError } from '../../base/failure.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { RecoveryIntent } from '../../domain/recovery/recovery-intent.ts';
@@ -52,8 +51,6 @@ export class RecoveryTask implements RecoveryProgress {
   async run(signal: AbortSignal): Promise<void> {
     using slot = this.slot;
     const onAbort = () => this.controller.abort(signal.reason);
-    // Turn off Node's warning about too many listeners. All recoveries share this signal, and each removes its listener when it ends.
-    setMaxListeners(0, signal);
     signal.addEventListener('abort', onAbort, { once: true });
     const order = { ...this.order, takeTurn: (signal: AbortSignal) => slot.takeTurn(signal) };
     this.result = await recover(order, this, this.controller.signal).catch((error: unknown) => ({

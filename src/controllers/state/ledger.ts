@@ -244,14 +244,7 @@ function shardOf(key: string): number {
 }
 
 function byShard(keys: Iterable<string>): Map<number, string[]> {
-  const groups = new Map<number, string[]>();
-  for (const key of keys) {
-    const shard = shardOf(key);
-    const group = groups.get(shard) ?? [];
-    group.push(key);
-    groups.set(shard, group);
-  }
-  return groups;
+  return Map.groupBy(keys, shardOf);
 }
 
 function digestOf(bytes: Buffer | undefined): string {

@@ -240,9 +240,7 @@ export class Trackings {
   }
 
   of(record: TimelineRecord, status: SafekeeperTimelineStatus, clock: Clock): Readonly<Tracking> {
-    const tracking = this.all.get(record) ?? new Tracking(record.memberFacts, status, clock);
-    this.all.set(record, tracking);
-    return tracking;
+    return this.all.getOrInsertComputed(record, () => new Tracking(record.memberFacts, status, clock));
   }
 
   /** Drops the timeline's tracking, and cancels its recovery if one is running. */

@@ -5,14 +5,7 @@ import type { Answer, Evidence, Observation, RecordedReplica, ReplicaStatus } fr
 
 /** State of a replica for a recovery. Only `Present` replicas are witnesses and donors. */
 export type ReplicaStateKind =
-  | 'Present'
-  | 'Lost'
-  | 'Hollow'
-  | 'Damaged'
-  | 'Corrupt'
-  | 'Deleted'
-  | 'Unreachable'
-  | 'Unknown';
+  'Present' | 'Lost' | 'Hollow' | 'Damaged' | 'Corrupt' | 'Deleted' | 'Unreachable' | 'Unknown';
 
 export interface Replica {
   readonly id: SafekeeperId;

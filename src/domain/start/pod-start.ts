@@ -31,8 +31,7 @@ export interface PodStart {
 
 /** How `restore` begins in a pod. `RestoreAlone`: the disk is checked, but no peer is asked. `Start`: there is nothing to restore. */
 export type PodStartPlan =
-  | { readonly kind: 'Restore' }
-  | { readonly kind: 'RestoreAlone' | 'Start' | 'Wait'; readonly why: string };
+  { readonly kind: 'Restore' } | { readonly kind: 'RestoreAlone' | 'Start' | 'Wait'; readonly why: string };
 
 /**
  * How long a pod of a new SafekeeperCluster waits for its peers. The peers may be starting on disks that have

@@ -157,9 +157,9 @@ function save({ user, file, config }: Login, tokens: OidcConfig): void {
     const path = realpathSync(file);
     if (!statSync(path).isFile()) return;
     const text = decodeText(readFileSync(path));
-    const content = loadYaml(text, { json: true }) as {
+    const content = loadYaml<{
       users?: ReadonlyArray<{ name?: string; user?: Record<string, unknown> }>;
-    };
+    }>(text, { json: true });
     const provider = content.users?.find(({ name }) => name === user)?.user?.['auth-provider'];
     const stored = isObject(provider) ? provider.config : undefined;
     // Another program has refreshed the tokens in the meantime.

@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { assert, assertNever } from '../../base/assert.ts';
 import { aborted, startDeadline, untilAborted } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
@@ -77,8 +76,6 @@ export class Controller {
       throw error;
     }
     const hardStop = new AbortController();
-    // Every worker listens to it.
-    setMaxListeners(0, hardStop.signal);
     const workers = Promise.all(Array.from({ length: this.options.workerCount }, () => this.work(hardStop.signal)));
     const subscriptions = this.options.sources.map((source) =>
       source.start((key, priority) => this.queue.add(key, priority)),

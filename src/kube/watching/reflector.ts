@@ -169,7 +169,7 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
   private async listAllPages(signal: AbortSignal): Promise<{ items: T[]; resourceVersion: string }> {
     const { client, type, selection } = this.options;
     const items: T[] = [];
-    for (let next = client.list(type, selection ?? {}, undefined, signal); ; ) {
+    for (let next = client.list(type, selection ?? {}, undefined, signal); ;) {
       const page = await next;
       const { continue: continueToken = '', resourceVersion } = page.metadata;
       if (continueToken !== '') {

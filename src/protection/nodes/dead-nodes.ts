@@ -141,8 +141,7 @@ export class DeadNodes {
   }
 
   private readSurroundings({ signal }: Round, view: ClusterView, id: number, outage: Outage | undefined) {
-    const recent = this.surroundings.get(id) ?? new Recent<Surroundings>(this.options);
-    this.surroundings.set(id, recent);
+    const recent = this.surroundings.getOrInsertComputed(id, () => new Recent<Surroundings>(this.options));
     const input = [outage?.state, outage?.backSince, podsOf(view, id).map(({ metadata }) => metadata.uid)];
     return recent.get(input, SURROUNDINGS_RECHECK_MS, () => readSurroundings(this.options.client, view, id, signal));
   }

@@ -113,7 +113,7 @@ function fitInto({ metadata }: Pod, roster: Roster): Roster {
   const named = timelines.flatMap(({ names }) => names);
   const all = [...new Set([...acceptedLosses.map(({ timeline }) => timeline), ...repair, ...named])];
   let fitted = roster;
-  for (let count = all.length; count > 0 && Buffer.byteLength(JSON.stringify(fitted)) > bytesMax; ) {
+  for (let count = all.length; count > 0 && Buffer.byteLength(JSON.stringify(fitted)) > bytesMax;) {
     count = Math.floor(count * 0.9);
     const kept = new Set(all.slice(0, count));
     const groups = timelines.map(({ names, positions, ...common }) => ({

@@ -8,8 +8,7 @@ import { type DryRunOrder, ECHO } from '../webhook/admit.ts';
 
 /** Whether the API server asks the webhook about evictions. */
 export type EvictionWebhook =
-  | { readonly kind: 'Untried' | 'Answers' }
-  | { readonly kind: 'Unavailable'; readonly problem: string };
+  { readonly kind: 'Untried' | 'Answers' } | { readonly kind: 'Unavailable'; readonly problem: string };
 
 export interface EvictionProbeOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'tryEviction'>;

@@ -69,7 +69,9 @@ async function review(options: HandlerOptions, turns: Semaphore, message: Incomi
   using deadline = startDeadline(WEBHOOK_TIMEOUT_SECONDS * 1_000, 'the review', new AbortController().signal);
   // Close the connection if the request has not fully arrived by the deadline. Only `REVIEWS_AT_ONCE` reviews run at once, so a slow caller
   // would hold up other requests.
-  deadline.signal.addEventListener('abort', () => void (message.complete || message.destroy()));
+  deadline.signal.addEventListener('abort', () => {
+    if (!message.complete) message.destroy();
+  });
   using _turn = await turns.acquire(deadline.signal);
   const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));
   const request = isObject(body) && isObject(body['request']) ? body['request'] : {};

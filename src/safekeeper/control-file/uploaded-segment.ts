@@ -38,8 +38,7 @@ export function findUploadedSegment({ partialBackup }: ControlFile): PartialSegm
  * early.
  */
 export type OffloadProblem =
-  | { readonly kind: 'NoUpload' }
-  | { readonly kind: 'UploadTooShort'; readonly uploaded: PartialSegment };
+  { readonly kind: 'NoUpload' } | { readonly kind: 'UploadTooShort'; readonly uploaded: PartialSegment };
 
 /** Undefined also when the timeline is not offloaded. */
 export function offloadProblem(controlFile: ControlFile): OffloadProblem | undefined {

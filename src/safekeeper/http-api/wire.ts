@@ -94,6 +94,7 @@ function schemaOf<Value>(decode: Decode<Value>) {
     } catch (error) {
       if (!(error instanceof Misfit)) throw error;
       context.addIssue({ code: 'custom', path: [...error.path], message: error.message });
+      // oxlint-disable-next-line typescript/no-unsafe-never -- zod ignores the result after an issue
       return z.NEVER;
     }
   });
@@ -126,6 +127,7 @@ export function listField<Item extends z.ZodType>(item: Item) {
   return z.unknown().transform((value, context): Array<z.output<Item>> => {
     if (!Array.isArray(value)) {
       context.addIssue(value === undefined ? 'is missing' : 'must be a list');
+      // oxlint-disable-next-line typescript/no-unsafe-never -- zod ignores the result after an issue
       return z.NEVER;
     }
     const items: Array<z.output<Item>> = [];
@@ -135,6 +137,7 @@ export function listField<Item extends z.ZodType>(item: Item) {
         const [issue] = parsed.error.issues;
         const path = [index, ...(issue?.path ?? [])];
         context.addIssue({ code: 'custom', path, message: issue?.message ?? 'is not valid' });
+        // oxlint-disable-next-line typescript/no-unsafe-never -- zod ignores the result after an issue
         return z.NEVER;
       }
       items.push(parsed.data);

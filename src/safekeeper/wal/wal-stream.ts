@@ -185,7 +185,7 @@ export class Messages {
   /** A copy of the next bytes. */
   async take(count: number): Promise<Buffer> {
     const taken = Buffer.allocUnsafe(count);
-    for (let at = 0; at < count; ) {
+    for (let at = 0; at < count;) {
       const piece = (await this.peek()).subarray(0, count - at);
       taken.set(piece, at);
       this.skip(piece.length);

@@ -87,7 +87,7 @@ export async function walkWal(request: WalWalkRequest): Promise<WalkEnd> {
     const switchedAt = switched?.to === endLsn ? switched.at : undefined;
     return { endLsn, switchedAt, boundaryLsn: first.boundaryLsn, stop };
   };
-  for (let position = startLsn; ; ) {
+  for (let position = startLsn; ;) {
     const segment = segmentNumber(position, walSegmentSize);
     const start = segmentStart(segment, walSegmentSize);
     await using file = isLastOfAll(segment, walSegmentSize)

@@ -61,7 +61,7 @@ export async function* listObjects<T extends KubeObject>(
   onRestart: () => void,
 ): AsyncGenerator<T> {
   let restarts = 0;
-  for (let token: string | undefined; ; ) {
+  for (let token: string | undefined; ;) {
     try {
       const page = await client.list(type, selection, token, signal);
       yield* page.items;

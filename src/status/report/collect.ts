@@ -1,4 +1,4 @@
-import { version } from '../../../package.json';
+import { version } from '../../base/version.ts';
 import { describeError } from '../../base/failure.ts';
 import { parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';

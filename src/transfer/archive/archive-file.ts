@@ -103,7 +103,7 @@ async function* readPieces(
   await using file = await readable(path, () => files.open(path, 'Read'));
   using buffer = readBuffers.take();
   const { sizeBytes } = await file.status();
-  for (let position = 0; position < sizeBytes; ) {
+  for (let position = 0; position < sizeBytes;) {
     signal.throwIfAborted();
     const { kind, end } = await file.extentAt(position);
     const left = Math.min(end, sizeBytes) - position;

@@ -91,10 +91,10 @@ async function* readSegment(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const sizeBytes = context.controlFile.server.walSegmentSize;
-  for (let position = 0; position < sizeBytes; ) {
+  for (let position = 0; position < sizeBytes;) {
     const { kind, end } = await file.extentAt(position);
     const extentEnd = Math.min(end, sizeBytes);
-    for (; position < extentEnd; ) {
+    for (; position < extentEnd;) {
       signal.throwIfAborted();
       context.timeline.cancelled.throwIfAborted();
       // Reading a hole would make the kernel fill the page cache with zeros.

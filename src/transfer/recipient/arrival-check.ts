@@ -40,7 +40,7 @@ export class ArrivalCheck implements Disposable {
 
   /** Takes the next bytes of consecutive segments. */
   add(piece: Uint8Array): void {
-    for (let at = 0; at < piece.length && this.scanner !== undefined; ) {
+    for (let at = 0; at < piece.length && this.scanner !== undefined;) {
       const count = Math.min(piece.length - at, CHUNK_BYTES - this.filled);
       const from = Math.max(0, Number(this.scanFrom - this.address));
       if (from < CHUNK_BYTES) this.buffer.bytes.set(piece.subarray(at, at + count), this.filled);

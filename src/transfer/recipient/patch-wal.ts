@@ -32,7 +32,7 @@ const PATCH_SEGMENTS_MAX = 16;
 export async function patchWal(range: RecordRange, request: PatchRequest, signal: AbortSignal): Promise<void> {
   using buffer = request.map.memory.readBuffers.take();
   const copy = new PatchedCopy(request, buffer.bytes, signal);
-  for (let rest = range; rest.startLsn < rest.endLsn; ) rest = await copy.completeSegment(rest);
+  for (let rest = range; rest.startLsn < rest.endLsn;) rest = await copy.completeSegment(rest);
 }
 
 class PatchedCopy {
@@ -116,7 +116,7 @@ export async function overwriteWal(path: string, { from, until }: WalRange, requ
   using buffer = map.memory.readBuffers.take();
   await using fetched = await map.files.open(path, 'Read');
   const { walSegmentSize } = controlFile.server;
-  for (let at = from; at < until; ) {
+  for (let at = from; at < until;) {
     const end = minLsn(until, segmentEnd(at, walSegmentSize));
     await using file = await openSegment(at, request);
     while (at < end) {

@@ -73,7 +73,7 @@ async function fromWalService(
   using _reader = reader;
   const hash = createHash('sha256');
   const sizeBytes = Number(range.until - range.from);
-  for (let at = 0; at < sizeBytes; ) {
+  for (let at = 0; at < sizeBytes;) {
     using stall = startDeadline(stallTimeoutMs, 'the next WAL', signal);
     const piece = (await untilAborted(stream.read(), stall.signal)).subarray(0, sizeBytes - at);
     hash.update(piece);

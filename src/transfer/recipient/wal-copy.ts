@@ -193,7 +193,7 @@ async function* entriesOf(
   const proof = isListed ? undefined : new WalProof(source);
   let rest: Uint8Array = new Uint8Array(0);
   async function* read(usedBytes: number) {
-    for (let at = 0; at < usedBytes; ) {
+    for (let at = 0; at < usedBytes;) {
       if (rest.length === 0) {
         rest = await stream.read();
         rate?.count(rest.length);
@@ -204,7 +204,7 @@ async function* entriesOf(
       yield piece;
       at += piece.length;
     }
-    for (let at = usedBytes; at < walSegmentSize; ) {
+    for (let at = usedBytes; at < walSegmentSize;) {
       const piece = zeros.subarray(0, walSegmentSize - at);
       yield piece;
       at += piece.length;

@@ -116,7 +116,7 @@ export class FileWriter implements AsyncDisposable {
 
   /** Copies everything but blocks of zeros. */
   async write(piece: Uint8Array): Promise<void> {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const dataStart = this.endOfRun(piece, at, true);
       if (dataStart > at && this.batchBytes > 0) await this.flush();
       this.position += dataStart - at;
@@ -150,7 +150,7 @@ export class FileWriter implements AsyncDisposable {
   }
 
   private async append(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const count = Math.min(bytes.length - at, this.buffers.sizeBytes - this.batchBytes);
       this.buffers.current.set(bytes.subarray(at, at + count), this.batchBytes);
       this.batchBytes += count;

@@ -28,7 +28,7 @@ export async function* encodeZeroRuns(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let run = 0;
   for await (const piece of pieces) {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const end = endOfBlocks(piece, at, zeros);
       if (isZero(piece, at, Math.min(end, at + BLOCK_BYTES), zeros) && run + end - at < RUN) {
         run += end - at;

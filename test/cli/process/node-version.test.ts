@@ -9,8 +9,9 @@ test('an old Node is named with the version that is needed', () => {
   const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { engines: { node: string } };
   const oldest = engines.node.replace('>=', '');
   expect(explainOldNode('18.20.5')).toBe(`Node 18.20.5 is too old: this program needs Node ${oldest} or later`);
-  expect(explainOldNode('20.9.0')).toBeDefined();
-  for (const version of [`${oldest}.0`, '20.20.2', '22.0.0', '24.1.0']) expect(explainOldNode(version)).toBeUndefined();
+  expect(explainOldNode('25.9.0')).toBeDefined();
+  for (const version of [`${oldest}.0.0`, '26.15.1', '27.0.0', '100.0.0'])
+    expect(explainOldNode(version)).toBeUndefined();
 });
 
 test.each(['safekeeper-operator', 'kubectl-safekeepers', 'kubectl_complete-safekeepers'])(

@@ -7,7 +7,7 @@ const PROCESS = resolve(import.meta.dirname, '../../../src/cli/process');
 
 /** Runs a program and returns its standard error. */
 async function errorsOf(code: string): Promise<string> {
-  const args = ['--import', 'tsx', '--input-type=module', '--eval', code];
+  const args = ['--input-type=module', '--eval', code];
   const run = promisify(execFile)(process.execPath, args);
   return (await run.catch((error: { stderr: string }) => error)).stderr;
 }
@@ -51,7 +51,7 @@ test.skipIf(!hasTerminals)('a second Ctrl-C leaves a terminal with its cursor', 
     stopSignal().addEventListener('abort', interrupt);
     interrupt();
     setInterval(() => undefined, 1_000);`;
-  const line = `"$NODE" --import tsx --input-type=module --eval "$CODE"`;
+  const line = `"$NODE" --input-type=module --eval "$CODE"`;
   const env = { ...process.env, NODE: process.execPath, CODE: code, TERM: 'xterm' };
   const { stdout } = await promisify(execFile)('script', ['-qec', line, '/dev/null'], { env }).catch(
     (error: { stdout: string }) => error,

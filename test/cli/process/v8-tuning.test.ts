@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 test('the space for new objects stays below the 32 MiB of V8, also after it has shrunk', async () => {
   const child = fork(join(import.meta.dirname, '../../support/cli/young-generation.ts'), {
-    execArgv: ['--no-warnings', '--import', 'tsx'],
+    execArgv: ['--no-warnings'],
   });
   const [sizesMiB] = (await once(child, 'message')) as [number[]];
   expect(sizesMiB).toHaveLength(2);

@@ -55,8 +55,9 @@ async function pageservers(...all: Array<Record<string, unknown>>) {
     answer: positions.read(ID)!.answer,
     uploads: new Uploads({ directory, controller: undefined, clock: systemClock }),
     changes: () => stubs.flatMap(({ requests }) => requests.filter(({ method }) => method !== 'GET')),
-    [Symbol.asyncDispose]: async () =>
-      void (await Promise.all([http, ...stubs].map((each) => each[Symbol.asyncDispose]()))),
+    [Symbol.asyncDispose]: async () => {
+      await Promise.all([http, ...stubs].map((each) => each[Symbol.asyncDispose]()));
+    },
   };
 }
 

@@ -225,7 +225,9 @@ test('restore ignores the ledger of another cluster or namespace, and one that i
 
 test('a page that was cut short is no page', async () => {
   const bytes = (await filled(5)).pages.get(0)!;
-  fc.assert(fc.property(fc.nat(bytes.length - 1), (length) => decodePage(bytes.subarray(0, length)) === undefined));
+  await fc.assert(
+    fc.property(fc.nat(bytes.length - 1), (length) => decodePage(bytes.subarray(0, length)) === undefined),
+  );
 });
 
 describe('after an operator that did not keep the ledger', () => {

@@ -47,8 +47,8 @@ const values = () =>
     .map((value): unknown => JSON.parse(JSON.stringify(value)));
 
 describe('field sets', () => {
-  test('are read back from the form of managedFields', () => {
-    fc.assert(
+  test('are read back from the form of managedFields', async () => {
+    await fc.assert(
       fc.property(values(), (value) => {
         const set = fieldsOf(schema, value);
         expect(formatFieldsV1(parseFieldsV1(formatFieldsV1(set)))).toEqual(formatFieldsV1(set));
@@ -56,8 +56,8 @@ describe('field sets', () => {
     );
   });
 
-  test('obey the laws of sets', () => {
-    fc.assert(
+  test('obey the laws of sets', async () => {
+    await fc.assert(
       fc.property(values(), values(), (left, right) => {
         const [a, b] = [fieldsOf(schema, left), fieldsOf(schema, right)];
         const paths = (set: typeof a) => new Set(pathsOf(set));
@@ -68,8 +68,8 @@ describe('field sets', () => {
     );
   });
 
-  test('differ only if something other than the order of keyed items differs', () => {
-    fc.assert(
+  test('differ only if something other than the order of keyed items differs', async () => {
+    await fc.assert(
       fc.property(values(), values(), (before, after) => {
         const same = compareFields(schema, before, before);
         expect(isEmptySet(same.changed) && isEmptySet(same.removed)).toBe(true);
@@ -81,8 +81,8 @@ describe('field sets', () => {
     );
   });
 
-  test('an applied value is present after the merge, and removing it leaves the rest', () => {
-    fc.assert(
+  test('an applied value is present after the merge, and removing it leaves the rest', async () => {
+    await fc.assert(
       fc.property(values(), values(), (live, applied) => {
         const merged = mergeApplied(schema, live, applied);
         const own = fieldsOf(schema, applied);

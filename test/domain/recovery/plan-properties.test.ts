@@ -22,25 +22,25 @@ type Pull = Extract<Plan, { kind: 'Pull' }>;
 
 const RUNS = 700;
 /** Drawing them takes longer than any property. */
-const INPUTS = fc.sample(planInputs(), RUNS);
+const INPUTS = await fc.sample(planInputs(), { numRuns: RUNS });
 
-function everyInput(property: (input: PlanInput) => void): void {
+async function everyInput(property: (input: PlanInput) => void): Promise<void> {
   try {
     for (const input of INPUTS) property(input);
   } catch (error) {
     // Meets the same input again, and shrinks it.
-    fc.assert(fc.property(planInputs(), property), { numRuns: RUNS });
+    await fc.assert(fc.property(planInputs(), property), { numRuns: RUNS });
     throw error;
   }
 }
 
 /** Checks `property` for every pull. The run fails when hardly any input leads to one. */
-function everyPull(
+async function everyPull(
   property: (pull: Pull, input: PlanInput) => void,
   change: (input: PlanInput) => PlanInput = (i) => i,
 ) {
   let pulls = 0;
-  everyInput((arbitrary) => {
+  await everyInput((arbitrary) => {
     const input = change(arbitrary);
     const { plan } = planRecovery(input);
     if (plan.kind !== 'Pull') return;
@@ -71,8 +71,8 @@ function witnesses({ observation, recorded, evidence }: PlanInput, members: read
 }
 
 describe('for any observation, a pull implies', () => {
-  test('the witness bound: enough witnesses in every member set, and all those of the intent are such', () => {
-    everyPull(({ intent }, input) => {
+  test('the witness bound: enough witnesses in every member set, and all those of the intent are such', async () => {
+    await everyPull(({ intent }, input) => {
       const known = new Set(witnesses(input, intent.members.all).map(({ id }) => id));
       expect(intent.witnesses.every((id) => known.has(id))).toBe(true);
       // A new member that still has the tombstone of an earlier exclusion cannot be the only one that knows of a commit.
@@ -84,8 +84,8 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('with `witnesses: All` that every other member was silent for the whole timeout', () => {
-    everyPull(({ intent }, input) => {
+  test('with `witnesses: All` that every other member was silent for the whole timeout', async () => {
+    await everyPull(({ intent }, input) => {
       for (const id of intent.members.all) {
         const kind = input.observation.get(id)?.answer.kind;
         if (input.policy.witnesses !== 'All' || (kind !== 'Unreachable' && kind !== 'Unknown')) continue;
@@ -95,8 +95,8 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('a donor with the most advanced log, in every turn', () => {
-    everyPull(({ intent }, input) => {
+  test('a donor with the most advanced log, in every turn', async () => {
+    await everyPull(({ intent }, input) => {
       const all = witnesses(input, intent.members.all);
       const donor = all.find(({ id }) => id === intent.donor);
       const orders = all.map((other) => (donor === undefined ? -1 : compareLogEnds(donor, other)));
@@ -107,8 +107,8 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('a fence that is 1024 above every known term and follows the clock, or a remembered one that is still valid', () => {
-    everyPull(({ intent }, { observation, knownTerm, evidence, fence }) => {
+  test('a fence that is 1024 above every known term and follows the clock, or a remembered one that is still valid', async () => {
+    await everyPull(({ intent }, { observation, knownTerm, evidence, fence }) => {
       const process = evidence.processes.get(intent.recipient);
       const serves = fence && process !== 'NotOffered' && servesFence(fence, intent.recipient, process, WALL_MS);
       if (serves === true) {
@@ -125,8 +125,8 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('that the policy allows to restart a connected compute, and that none is being elected', () => {
-    everyPull(({ intent }, { observation, policy, memory }) => {
+  test('that the policy allows to restart a connected compute, and that none is being elected', async () => {
+    await everyPull(({ intent }, { observation, policy, memory }) => {
       const replicas = intent.witnesses.flatMap((id) => {
         const answer = observation.get(id)?.answer;
         return answer?.kind === 'Status' ? [{ id, status: answer.status }] : [];
@@ -140,16 +140,16 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('that no member has deleted the timeline', () => {
-    everyPull(({ intent }, { observation }) => {
+  test('that no member has deleted the timeline', async () => {
+    await everyPull(({ intent }, { observation }) => {
       const { all, unseeded = [] } = intent.members;
       const deleted = all.filter((id) => observation.get(id)?.answer.kind === 'Deleted');
       expect(deleted.filter((id) => !unseeded.includes(id))).toEqual([]);
     });
   });
 
-  test('members of the highest generation, which all witnesses have, and which include the recipient', () => {
-    everyPull(({ intent }, { observation, sources }) => {
+  test('members of the highest generation, which all witnesses have, and which include the recipient', async () => {
+    await everyPull(({ intent }, { observation, sources }) => {
       const generations = intent.witnesses.map((id) => {
         const answer = observation.get(id)?.answer;
         return answer?.kind === 'Status' ? answer.status.membership.generation : undefined;
@@ -160,12 +160,12 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('that the recipient is not the donor', () => {
-    everyPull(({ intent }) => expect(intent.recipient).not.toBe(intent.donor));
+  test('that the recipient is not the donor', async () => {
+    await everyPull(({ intent }) => expect(intent.recipient).not.toBe(intent.donor));
   });
 
-  test('that the relevant disks and the space were checked, and the space suffices', () => {
-    everyPull(({ intent }, input) => {
+  test('that the relevant disks and the space were checked, and the space suffices', async () => {
+    await everyPull(({ intent }, input) => {
       const suspects = witnesses(input, intent.members.all).filter(
         (w) => w.id === intent.donor || w.flushLsn === w.commitLsn,
       );
@@ -181,8 +181,8 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('that the storage controller keeps the timeline there, if there is one, and has changed nothing since', () => {
-    everyPull(({ intent }, { evidence: { ownership } }) => {
+  test('that the storage controller keeps the timeline there, if there is one, and has changed nothing since', async () => {
+    await everyPull(({ intent }, { evidence: { ownership } }) => {
       const answer = ownership === 'NotConfigured' ? 'Named' : ownership.get(intent.recipient);
       if (typeof answer !== 'object') return expect(answer).toBe('Named');
       expect(answer.members).toContain(intent.recipient);
@@ -190,8 +190,8 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('that the recipient has answered "not found" for the whole grace period, at least 15 s', () => {
-    everyPull(({ intent }, { observation, memory, policy, ownRecipient }) => {
+  test('that the recipient has answered "not found" for the whole grace period, at least 15 s', async () => {
+    await everyPull(({ intent }, { observation, memory, policy, ownRecipient }) => {
       expect(observation.get(intent.recipient)?.answer.kind).toBe('NotFound');
       if (ownRecipient !== undefined) expect(intent.recipient).toBe(ownRecipient);
       // A locked data directory needs no grace period.
@@ -202,8 +202,8 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('that no brake, no setting and no backoff prevents it', () => {
-    everyPull((_, input) => {
+  test('that no brake, no setting and no backoff prevents it', async () => {
+    await everyPull((_, input) => {
       const { brake, policy, failed } = input;
       expect(brake).toBeUndefined();
       expect(policy.mode).not.toBe('Disabled');
@@ -211,8 +211,8 @@ describe('for any observation, a pull implies', () => {
     });
   });
 
-  test('that a person approved it, unless recovery is automatic', () => {
-    everyPull(
+  test('that a person approved it, unless recovery is automatic', async () => {
+    await everyPull(
       ({ approvedBy }, { policy, decisions }) => {
         if (policy.mode === 'Propose') expect(approvedBy).toBe(decisions.approved);
         else expect(approvedBy).toBeUndefined();
@@ -227,9 +227,9 @@ describe('for any observation, a pull implies', () => {
   });
 });
 
-test('no configuration is delivered to an empty replica that a compute without generations created again', () => {
+test('no configuration is delivered to an empty replica that a compute without generations created again', async () => {
   let deliveries = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(planInputs(), fc.nat(4), fc.nat(4), (input, created, late) => {
       const all = [...input.observation.keys()].map(Number);
       const statuses = all.map((member, at) => {
@@ -246,8 +246,8 @@ test('no configuration is delivered to an empty replica that a compute without g
   expect(deliveries).toBeGreaterThan(20);
 });
 
-test('a memory that does not have the current answers never leads to a pull', () => {
-  fc.assert(
+test('a memory that does not have the current answers never leads to a pull', async () => {
+  await fc.assert(
     fc.property(planInputs(), planInputs(), (input, other) => {
       const { plan } = planRecovery({ ...input, memory: other.memory, ownRecipient: undefined });
       if (plan.kind === 'Pull') expect(other.memory.since.get(plan.intent.recipient)?.key).toBe('NotFound');
@@ -256,9 +256,9 @@ test('a memory that does not have the current answers never leads to a pull', ()
   );
 });
 
-test('a lost quorum is never restored without the exact id of the forced proposal', () => {
+test('a lost quorum is never restored without the exact id of the forced proposal', async () => {
   let forced = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(planInputs(), fc.stringMatching(/^[0-9a-f]{12}$/), (input, guess) => {
       const { plan } = planRecovery(input);
       if (plan.kind !== 'Blocked' || plan.reason !== 'QuorumLost' || plan.proposal === undefined) return;
@@ -276,9 +276,9 @@ test('a lost quorum is never restored without the exact id of the forced proposa
   expect(forced).toBeGreaterThan(10);
 });
 
-test('planning is deterministic and does not depend on the order of any map', () => {
+test('planning is deterministic and does not depend on the order of any map', async () => {
   const reversed = <Key, Value>(map: ReadonlyMap<Key, Value>) => new Map([...map].toReversed());
-  everyInput((input) => {
+  await everyInput((input) => {
     const other: PlanInput = {
       ...input,
       observation: reversed(input.observation),
@@ -292,8 +292,8 @@ test('planning is deterministic and does not depend on the order of any map', ()
   });
 });
 
-test('after reading the requested evidence, the plan does not request it again', () => {
-  everyInput((input) => {
+test('after reading the requested evidence, the plan does not request it again', async () => {
+  await everyInput((input) => {
     const { plan } = planRecovery(input);
     if (plan.kind !== 'Inspect') return;
     const disks = new Map(input.evidence.disks);
@@ -307,8 +307,8 @@ test('after reading the requested evidence, the plan does not request it again',
   });
 });
 
-test('every outcome has six conditions with listed reasons, and never both Reconciling and Stalled', () => {
-  fc.assert(
+test('every outcome has six conditions with listed reasons, and never both Reconciling and Stalled', async () => {
+  await fc.assert(
     fc.property(planInputs(), fc.option(fc.constant('paused by spec'), { nil: undefined }), (input, paused) => {
       const { plan, members, replicas } = planRecovery(input);
       const isWork = plan.kind === 'Pull' || plan.kind === 'Inspect' || plan.kind === 'Fence';

@@ -24,9 +24,9 @@ const brake = (changes: Partial<StormInput>) =>
     ...changes,
   });
 
-test('allows one safekeeper to lose everything, at any times', () => {
+test('allows one safekeeper to lose everything, at any times', async () => {
   const times = fc.array(fc.integer({ min: 0, max: 100_000 }), { maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(times, (list) => {
       expect(brake({ lost: list.map((sinceMs, at) => replica(1, at, sinceMs)) })).toBeUndefined();
     }),

@@ -8,8 +8,8 @@ const operation = fc.oneof(
   fc.record({ kind: fc.constant('pop' as const) }),
 );
 
-test('behaves like a map from keys to their earliest times', () => {
-  fc.assert(
+test('behaves like a map from keys to their earliest times', async () => {
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 80 }), (operations) => {
       const heap = new DelayHeap<number>();
       const model = new Map<number, number>();

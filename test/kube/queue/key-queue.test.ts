@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyQueue } from '../../../src/kube/queue/queue.ts';
 
-test('returns keys in order, whatever is removed in between', () => {
+test('returns keys in order, whatever is removed in between', async () => {
   const operation = fc.record({ key: fc.nat(6), leaves: fc.boolean(), looks: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 100 }), (operations) => {
       const queue = new KeyQueue<number>();
       const model: Array<{ key: number; sinceMs: number }> = [];

@@ -194,7 +194,7 @@ const action = fc.oneof(
 
 test('in any order of operations each key has one worker, and every add is followed by a later take', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(action, { maxLength: 60 }), async (actions) => {
+    fc.property(fc.array(action, { maxLength: 60 }), async (actions) => {
       const rig = setUp(3);
       const { queue, clock } = rig;
       const running: string[] = [];

@@ -105,13 +105,13 @@ describe('own writes', () => {
   });
 });
 
-test('the changes that handlers get add up to the stored objects', () => {
+test('the changes that handlers get add up to the stored objects', async () => {
   const name = fc.constantFrom('a', 'b', 'c', 'd');
   const step = fc.oneof(
     fc.record({ kind: fc.constantFrom('put', 'remove', 'own'), name }),
     fc.record({ kind: fc.constant('replace' as const), names: fc.uniqueArray(name) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const store = new Store<Widget>({ name: (object) => [object.metadata.name] });
       const present = new Set<ObjectKey>();

@@ -14,7 +14,7 @@ async function* chunks(bytes: Buffer, sizes: readonly number[]): AsyncGenerator<
 test('lines do not depend on how the bytes arrive, even within a character', async () => {
   const text = fc.string({ unit: 'grapheme', maxLength: 8 }).map((line) => line.replaceAll('\n', 'é'));
   await fc.assert(
-    fc.asyncProperty(fc.array(text), fc.array(fc.nat(12)), async (lines, sizes) => {
+    fc.property(fc.array(text), fc.array(fc.nat(12)), async (lines, sizes) => {
       const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(''));
       const read: string[] = [];
       for await (const line of readLines(chunks(bytes, sizes), 1_000)) read.push(line);

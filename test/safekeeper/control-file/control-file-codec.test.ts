@@ -33,8 +33,8 @@ describe('recorded control files', () => {
   });
 });
 
-test('an encoded file decodes to the same value', () => {
-  fc.assert(
+test('an encoded file decodes to the same value', async () => {
+  await fc.assert(
     fc.property(controlFiles(), (file) => {
       expect(decodeControlFile(encodeControlFile(file))).toEqual(file);
     }),
@@ -67,8 +67,8 @@ describe('damage is a ControlFileInvalid, never anything else', () => {
     }
   });
 
-  test('arbitrary changes under a valid checksum decode or are refused', () => {
-    fc.assert(
+  test('arbitrary changes under a valid checksum decode or are refused', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...names),
         fc.array(fc.tuple(fc.nat(1000), fc.nat(255)), { minLength: 1, maxLength: 8 }),

@@ -22,8 +22,8 @@ const changes = fc.array(
 
 test(
   'a damaged control file of any version with a valid checksum is read or refused',
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(controlFiles(), fc.integer({ min: 0, max: 12 }), changes, (original, version, damage) => {
         let body = Buffer.from(encodeControlFile(original).subarray(0, -4));
         body.writeUInt32LE(version, 4);

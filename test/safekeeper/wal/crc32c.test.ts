@@ -8,8 +8,8 @@ test('the check value of the polynomial', () => {
   expect(updateCrc32c(0, digits, 0, digits.length)).toBe(0xe3069283);
 });
 
-test('equals the native result for any part of any buffer, in one piece or in two', () => {
-  fc.assert(
+test('equals the native result for any part of any buffer, in one piece or in two', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 900 }), fc.nat(), fc.nat(), (bytes, first, second) => {
       const [start, middle] = [first % (bytes.length + 1), second % (bytes.length + 1)].sort((a, b) => a - b) as [
         number,

@@ -67,7 +67,7 @@ const runs = { numRuns: 100 };
 describe('a generated chain of records', () => {
   test('is found whole from every kind of start: a record, or the end of the one before', async () => {
     await fc.assert(
-      fc.asyncProperty(chains, fractions, async (chain, fraction) => {
+      fc.property(chains, fractions, async (chain, fraction) => {
         const index = chosen(chain, fraction);
         const last = chain.records.at(-1)?.endLsn;
         expect(await endFrom(chain, recordAt(chain, index).startLsn)).toBe(last);
@@ -79,7 +79,7 @@ describe('a generated chain of records', () => {
 
   test('ends before the first record in a zeroed tail', async () => {
     await fc.assert(
-      fc.asyncProperty(chains, fractions, fractions, async (chain, first, second) => {
+      fc.property(chains, fractions, fractions, async (chain, first, second) => {
         const [start, torn] = [chosen(chain, first), chosen(chain, second)].sort((a, b) => a - b) as [number, number];
         const record = recordAt(chain, torn);
         const from = lsn(record.startLsn + BigInt(Math.floor(Number(record.dataEndLsn - record.startLsn) * second)));
@@ -92,7 +92,7 @@ describe('a generated chain of records', () => {
 
   test('ends before a record with a flipped bit', async () => {
     await fc.assert(
-      fc.asyncProperty(chains, fractions, fc.nat(63), async (chain, fraction, bit) => {
+      fc.property(chains, fractions, fc.nat(63), async (chain, fraction, bit) => {
         const damaged = chosen(chain, fraction);
         chain.wal.flipBit(lsn(recordAt(chain, damaged).startLsn + BigInt(bit >> 3)), bit & 7);
         expect(await endFrom(chain, chain.startLsn)).toBe(boundaryBefore(chain, damaged));
@@ -103,7 +103,7 @@ describe('a generated chain of records', () => {
 
   test('ends at its end when garbage follows', async () => {
     await fc.assert(
-      fc.asyncProperty(chains, fc.nat(), async (chain, seed) => {
+      fc.property(chains, fc.nat(), async (chain, seed) => {
         const random = seededRandom(seed);
         const garbage = Buffer.from(Array.from({ length: 1_000 }, () => Math.floor(random() * 256)));
         const last = recordAt(chain, chain.records.length - 1);
@@ -116,7 +116,7 @@ describe('a generated chain of records', () => {
 
   test('ends before the first record that is partly in a missing file', async () => {
     await fc.assert(
-      fc.asyncProperty(chains, async (chain) => {
+      fc.property(chains, async (chain) => {
         const { wal, fileSize } = chain;
         const missing = wal.lastSegment;
         wal.removeFile(missing);

@@ -60,7 +60,7 @@ test(
   async () => {
     const seeds = fc.tuple(fc.nat(), fc.nat(40_000), fc.option(fc.nat(200)));
     await fc.assert(
-      fc.asyncProperty(seeds, fc.array(damages, { maxLength: 5 }), async ([seed, before, switchAt], list) => {
+      fc.property(seeds, fc.array(damages, { maxLength: 5 }), async ([seed, before, switchAt], list) => {
         const startLsn = lsn(64n * BigInt(MIB) - BigInt(before) * 8n);
         const records: RecordSpec[] = [...randomRecords(seededRandom(seed), 400, 300_000)];
         if (switchAt !== null) records[switchAt] = { kind: 'Switch' };

@@ -32,8 +32,8 @@ describe('segment file names', () => {
     expect(segmentFileName(segmentNumber(at(position), size), size)).toBe(name);
   });
 
-  test('parsing returns what was formatted', () => {
-    fc.assert(
+  test('parsing returns what was formatted', async () => {
+    await fc.assert(
       fc.property(lsns(), walSegmentSizes(), (position, size) => {
         const segment = segmentNumber(position, size);
         expect(parseSegmentFileName(segmentFileName(segment, size), size)).toEqual({ segment, isPartial: false });

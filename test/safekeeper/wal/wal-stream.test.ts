@@ -85,7 +85,7 @@ test.each<[string, (position: number) => Buffer, string]>([
   const parts = fc.array(fc.uint8Array({ minLength: 1, maxLength: 80 }), { minLength: 1 });
   const chunkSizes = fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1 });
   await fc.assert(
-    fc.asyncProperty(parts, chunkSizes, async (wal, sizes) => {
+    fc.property(parts, chunkSizes, async (wal, sizes) => {
       const messages = wal.map((part, index) => walMessage(Buffer.concat(wal.slice(0, index)).length, part));
       const { pieces, error } = await readAll([...messages, last(Buffer.concat(wal).length)], sizes);
       expect(Buffer.concat(pieces)).toEqual(Buffer.concat(wal));

@@ -1,4 +1,3 @@
-import { allowManyListeners } from '../../../src/base/deadline.ts';
 import { Failure } from '../../../src/base/failure.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { HttpRequest, HttpResponse, HttpStream } from '../../../src/http/client.ts';
@@ -117,7 +116,6 @@ export class Network {
         }, onReset);
       };
       const timeout = this.time.after(timeoutMs, onTimeout);
-      allowManyListeners(signal);
       signal.addEventListener('abort', onAbort);
       carry(() => {
         const reply = this.proxyOf(origin)?.serve(request, serve) ?? serve(request);

@@ -57,7 +57,7 @@ export function commonLengthByTerms(a: Log, b: Log): number {
 
 /** Histories that have parted never meet again. */
 function lastShared(a: Log, b: Log, isSame: (one: Entry, other: Entry) => boolean): number {
-  for (let end = Math.min(a.end, b.end); ; ) {
+  for (let end = Math.min(a.end, b.end); ;) {
     const wrote = ({ start }: Entry) => start < end;
     const [one, other] = [a.history.findLast(wrote), b.history.findLast(wrote)];
     if (one === undefined || other === undefined || isSame(one, other)) return end;

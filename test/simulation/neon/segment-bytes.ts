@@ -24,7 +24,7 @@ export function readWal(pageserver: Pageserver, log: Log, from: number, sizeByte
   for (let position = Math.max(start, Math.floor(positionAt(from))) + 1; position <= last; position++) {
     let address = bytesAt(position - 1);
     for (const record of recordsOf(pageserver, log, position))
-      for (let done = 0; done < record.length; ) {
+      for (let done = 0; done < record.length;) {
         if (address % PAGE_BYTES === 0) {
           put(pageHeader(address, record.readUInt32LE() - done), address);
           address += headerBytesAt(address);

@@ -149,7 +149,10 @@ export class Person {
     this.last = { name, text: '' };
     this.followed.set(name, [...(this.followed.get(name) ?? []), this.nowS]);
     await checks.during(piece, async () => {
-      if (chore) return void (await chore.perform!(world, piece));
+      if (chore) {
+        await chore.perform!(world, piece);
+        return;
+      }
       const result = await this.run(name.includes('safekeepers rescue') ? name + limit : name);
       world.trace?.(`${result.text}exit code ${result.code}`);
       this.last = { name, text: result.text };

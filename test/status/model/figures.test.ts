@@ -59,8 +59,8 @@ describe('bytes and times', () => {
 });
 
 describe('bars', () => {
-  test('are full for the most advanced replica, empty for one without WAL, and shorter for a longer lag', () => {
-    fc.assert(
+  test('are full for the most advanced replica, empty for one without WAL, and shorter for a longer lag', async () => {
+    await fc.assert(
       fc.property(
         fc.bigInt(0n, 2n ** 64n),
         fc.bigInt(0n, 2n ** 64n),
@@ -181,10 +181,10 @@ describe('severity', () => {
     expect(sorted.sort(compareWorst).map(({ metadata }) => metadata.name)).toEqual(['b', 'a', 'c']);
   });
 
-  test('keeps the worst of many like a full sort, and counts all', () => {
+  test('keeps the worst of many like a full sort, and counts all', async () => {
     const statuses = [redundantStatus(), pullingStatus(), proposedStatus(), quorumLostStatus(), undefined];
     const objects = fc.array(fc.tuple(fc.nat(999), fc.nat(4)), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(objects, fc.integer({ min: 1, max: 10 }), (drawn, limit) => {
         const all = drawn.map(([name, kind]) => timelineObject(`t${name}`, statuses[kind]));
         const worst = new WorstOf(limit);

@@ -261,7 +261,10 @@ export class Stage {
     let found = probe();
     if (found) return found;
     let end = () => {};
-    const look = () => void ((found ||= probe()) && end());
+    const look = () => {
+      found ||= probe();
+      if (found) end();
+    };
     const deadline = time.after(WAIT_MAX_S * 1_000, () => end());
     for (const { observers } of [network, kubernetes]) observers.add(look);
     await time.run(() => new Promise<void>((resolve) => (end = resolve)));

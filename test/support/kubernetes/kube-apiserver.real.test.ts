@@ -64,8 +64,7 @@ test('accepts a service account token for its lifetime', async () => {
 });
 
 test('ends with the process that started it, and leaves no file and no process', async () => {
-  const execArgv = ['--import', 'tsx'];
-  const child = fork(join(import.meta.dirname, 'killed-parent.ts'), { execArgv, stdio: 'ignore' });
+  const child = fork(join(import.meta.dirname, 'killed-parent.ts'), { execArgv: [], stdio: 'ignore' });
   const [{ url }] = (await once(child, 'message')) as [{ url: string }];
   const [line = ''] = processesWith(`--secure-port=${new URL(url).port}`);
   const [directory = 'none'] = /\S*kube-apiserver-\w{6}(?=\s)/.exec(line) ?? [];

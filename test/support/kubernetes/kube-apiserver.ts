@@ -73,7 +73,7 @@ export function kubeconfigOf({ url, ca, token, tokenFile }: Access, namespace = 
 
 async function startIn(programs: string, directory: string, flags: readonly string[]): Promise<KubeApiserver> {
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const privateKey = keys.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  const privateKey = keys.privateKey.export({ type: 'pkcs8', format: 'pem' });
   const token = randomBytes(16).toString('hex');
   await mkdir(join(directory, 'certs'));
   await writeFile(join(directory, 'service-account.key'), privateKey);
@@ -92,7 +92,9 @@ async function startIn(programs: string, directory: string, flags: readonly stri
       `--secure-port=${port}`,
     ]);
   let apiserver = startApiserver();
-  const cut = async () => void (await Promise.all([apiserver.cut(), etcd.cut()]));
+  const cut = async () => {
+    await Promise.all([apiserver.cut(), etcd.cut()]);
+  };
   const ca = () => readFile(join(directory, 'certs', 'apiserver.crt'), 'utf8');
   const ready = async () => {
     try {

@@ -54,7 +54,7 @@ export class SparseWal implements WalSource {
     return {
       readAt: (buffer, position) => {
         const sizeBytes = Math.min(buffer.length, this.fileSize - position);
-        for (let done = 0; done < sizeBytes; ) {
+        for (let done = 0; done < sizeBytes;) {
           const at = segment * BigInt(this.fileSize) + BigInt(position + done);
           const offset = Number(at % BigInt(BLOCK_BYTES));
           const taken = Math.min(sizeBytes - done, BLOCK_BYTES - offset);

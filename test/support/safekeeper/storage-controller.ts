@@ -59,9 +59,8 @@ export class TestStorageController implements AsyncDisposable {
   ];
 
   static async start(): Promise<TestStorageController> {
-    let controller: TestStorageController | undefined;
-    const stub = await startHttpStub((request, response) => void controller?.respond(request, response));
-    controller = new TestStorageController(stub);
+    const stub = await startHttpStub((request, response) => void controller.respond(request, response));
+    const controller: TestStorageController = new TestStorageController(stub);
     return controller;
   }
 

@@ -118,7 +118,7 @@ class WalWriter {
     const startLsn = this.position();
     const record = buildRecord(spec, xid, this.previousLsn);
     this.previousLsn = startLsn;
-    for (let done = 0; done < record.length; ) {
+    for (let done = 0; done < record.length;) {
       yield* this.enterPage(record.length - done);
       const taken = Math.min(record.length - done, WAL_PAGE_BYTES - (this.to % WAL_PAGE_BYTES));
       record.copy(this.piece, this.to, done, done + taken);

@@ -86,7 +86,7 @@ export async function startWalServing(
       term = (term + 1n) as typeof term;
       termHistory = [...termHistory, { term, lsn: commitLsn }];
     }
-    for (let at = start as bigint; at < end; ) {
+    for (let at = start as bigint; at < end;) {
       const bytes = Buffer.from(wal.read(at, end));
       if (script.isSilentAtEnd === true && at + BigInt(bytes.length) >= end) return undefined;
       script.change?.(bytes);
@@ -128,7 +128,7 @@ export async function startWalServing(
       const [from, until] = ['from_lsn', 'until_lsn'].map((name) => parseLsn(url.searchParams.get(name) ?? '') as Lsn);
       digests++;
       const hash = createHash('sha256');
-      for (let at = from as bigint; at < until!; ) {
+      for (let at = from as bigint; at < until!;) {
         const bytes = wal.read(at, until!);
         hash.update(bytes);
         at += BigInt(bytes.length);

@@ -55,7 +55,9 @@ test("reports the donor's status, and returns the body as sent", async () => {
 test('returns the same archive from an agent that leaves out runs of zeros', async () => {
   const snapshot = await recordedSnapshot('resident_partial');
   await using agent = await startTestAgent({
-    prepare: async (data) => void (await placeTimeline(data, { snapshot: 'resident_partial' })),
+    prepare: async (data) => {
+      await placeTimeline(data, { snapshot: 'resident_partial' });
+    },
   });
   const { body } = await request(agent, snapshot);
   const decoded = await collect(body);

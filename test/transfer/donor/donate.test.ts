@@ -169,7 +169,11 @@ describe('a snapshot fails', () => {
     await using donor = await openDonor('resident_partial');
     const timeline = donor.map.get(donor.snapshot.id);
     const { bytes, error } = await collect(
-      donor.open({ afterList: async () => void (await timeline.bumpTerm(undefined, never)) }),
+      donor.open({
+        afterList: async () => {
+          await timeline.bumpTerm(undefined, never);
+        },
+      }),
     );
     expect(error).toMatchObject({ reason: 'TermChanged' });
     expect(bytes.length).toBe(donor.snapshot.body.length);
@@ -199,7 +203,11 @@ describe('a snapshot fails', () => {
     expect(left.error).toMatchObject({ message: 'gone' });
     expect(isHeld(timeline)).toBe(false);
     const deleted = await collect(
-      donor.open({ afterList: async () => void (await deleteTimeline(map, snapshot.id, never)) }),
+      donor.open({
+        afterList: async () => {
+          await deleteTimeline(map, snapshot.id, never);
+        },
+      }),
     );
     expect(deleted.error).toBeInstanceOf(Error);
     expect(isHeld(timeline)).toBe(false);

@@ -78,7 +78,7 @@ async function prepare(name = 'resident_14_segments') {
 async function recordBoundaries(map: TimelineMap, id: Parameters<TimelineMap['get']>[0]): Promise<Lsn[]> {
   const { controlFile, flushLsn, directory } = map.get(id);
   const ends: Lsn[] = [];
-  for (let rest = recordRange(controlFile, firstSegment(controlFile)!, flushLsn); rest.startLsn < flushLsn; ) {
+  for (let rest = recordRange(controlFile, firstSegment(controlFile)!, flushLsn); rest.startLsn < flushLsn;) {
     ({ rest } = await checkSegment(openInDirectory(map.files, directory), rest, [Buffer.alloc(2 ** 20)], never));
     ends.push(rest.startLsn);
   }

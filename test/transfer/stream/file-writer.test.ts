@@ -47,7 +47,7 @@ describe('FileWriter', () => {
     const pool = new BufferPool(BATCH_BYTES, 2);
     let count = 0;
     await fc.assert(
-      fc.asyncProperty(pieces, async (list) => {
+      fc.property(pieces, async (list) => {
         const content = list.map(({ fill, sizeBytes }) => Buffer.alloc(sizeBytes, fill));
         const path = join(directory.path, String(count++));
         await write(nodeFileSystem, path, content, pool);

@@ -41,7 +41,7 @@ const sizes = fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1, maxLeng
 describe('TarReader', () => {
   test('reads archives of tar-stream, in pieces of any size', async () => {
     await fc.assert(
-      fc.asyncProperty(archives, sizes, async (files, cuts) => {
+      fc.property(archives, sizes, async (files, cuts) => {
         expect(await read(await write(files), cuts)).toEqual(files);
       }),
     );
@@ -49,7 +49,7 @@ describe('TarReader', () => {
 
   test('returns a prefix of the files or a Failure for an archive that is cut anywhere', async () => {
     await fc.assert(
-      fc.asyncProperty(archives, fc.nat(), async (files, position) => {
+      fc.property(archives, fc.nat(), async (files, position) => {
         const whole = await write(files);
         const cut = whole.subarray(0, position % (whole.length + 1));
         try {
@@ -64,19 +64,14 @@ describe('TarReader', () => {
 
   test('returns files or a Failure for any bytes', async () => {
     await fc.assert(
-      fc.asyncProperty(
-        archives,
-        fc.nat(),
-        fc.uint8Array({ minLength: 1, maxLength: 600 }),
-        async (files, at, noise) => {
-          const bytes = await write(files);
-          bytes.set(
-            noise.subarray(0, bytes.length),
-            Math.min(at % bytes.length, Math.max(bytes.length - noise.length, 0)),
-          );
-          await read(bytes).catch((error: unknown) => expect(error).toBeInstanceOf(Failure));
-        },
-      ),
+      fc.property(archives, fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 600 }), async (files, at, noise) => {
+        const bytes = await write(files);
+        bytes.set(
+          noise.subarray(0, bytes.length),
+          Math.min(at % bytes.length, Math.max(bytes.length - noise.length, 0)),
+        );
+        await read(bytes).catch((error: unknown) => expect(error).toBeInstanceOf(Failure));
+      }),
     );
   });
 

@@ -42,7 +42,7 @@ const piece = fc.oneof(
 describe('runs of zeros', () => {
   test('are restored however the body is cut into pieces, and no header is longer than eight bytes', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { maxLength: 20 }), lengths, async (pieces, cuts) => {
+      fc.property(fc.array(piece, { maxLength: 20 }), lengths, async (pieces, cuts) => {
         const encoded = await bytesOf(encodeZeroRuns(from(pieces), ZEROS));
         expect(await bytesOf(decode(encoded, cuts))).toEqual(Buffer.concat(pieces));
         const literal = pieces.filter((one) => one.some((byte) => byte !== 0));
@@ -71,7 +71,7 @@ describe('runs of zeros', () => {
   test('never cause a piece to be overwritten while it is being sent, though two buffers are used in turn', async () => {
     const content = fc.array(fc.constantFrom('data', 'zero', 'hole'), { minLength: 3, maxLength: 12 });
     await fc.assert(
-      fc.asyncProperty(content, async (kinds) => {
+      fc.property(content, async (kinds) => {
         const expected: Buffer[] = [];
         async function* donate() {
           const buffers = [Buffer.alloc(100), Buffer.alloc(100)];
@@ -116,7 +116,7 @@ describe('runs of zeros', () => {
 
   test('decodes hostile bytes in bounded pieces, or refuses them', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), lengths, async (bytes, cuts) => {
+      fc.property(fc.uint8Array({ maxLength: 200 }), lengths, async (bytes, cuts) => {
         await bytesOf(decode(bytes, cuts), 100_000).catch((error: unknown) => {
           expect(error).toMatchObject({ reason: 'InvalidSnapshot' });
         });

@@ -38,7 +38,9 @@ test('tries again when a directory could not be made durable', async () => {
   });
   const directories = new TenantDirectories(files);
   let worked = 0;
-  const work = async () => void worked++;
+  const work = async () => {
+    worked++;
+  };
   await expect(directories.within(join(root.path, 'tenant'), work)).rejects.toThrow('EIO');
   expect(worked).toBe(0);
   isBroken = false;

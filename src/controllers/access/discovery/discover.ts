@@ -29,8 +29,7 @@ export interface PodSearchOptions {
 }
 
 export type Found =
-  | { readonly kind: 'Found'; readonly discovery: Discovery }
-  | { readonly kind: 'Problem'; readonly message: string };
+  { readonly kind: 'Found'; readonly discovery: Discovery } | { readonly kind: 'Problem'; readonly message: string };
 
 /** Finds the safekeepers of one cluster by `spec.discovery.pods`. */
 export class PodSearch {

@@ -282,11 +282,6 @@ export class PodDirectory {
 
 /** Groups the pods by the id that they report. Each group is sorted by pod name, so that messages do not change. */
 function groupById(claims: readonly Claim[]): Map<SafekeeperId, Claim[]> {
-  const groups = new Map<SafekeeperId, Claim[]>();
-  for (const claim of [...claims].sort((a, b) => (a.pod.name < b.pod.name ? -1 : 1))) {
-    const group = groups.get(claim.id);
-    if (group === undefined) groups.set(claim.id, [claim]);
-    else group.push(claim);
-  }
-  return groups;
+  const sorted = claims.toSorted((a, b) => (a.pod.name < b.pod.name ? -1 : 1));
+  return Map.groupBy(sorted, ({ id }) => id);
 }

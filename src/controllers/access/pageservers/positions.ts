@@ -397,9 +397,7 @@ function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean
 }
 
 function byTimeline(lists: readonly (readonly ShardTimeline[])[]): Map<TimelineId, ShardTimeline[]> {
-  const timelines = new Map<TimelineId, ShardTimeline[]>();
-  for (const each of lists.flat()) timelines.set(each.timelineId, [...(timelines.get(each.timelineId) ?? []), each]);
-  return timelines;
+  return Map.groupBy(lists.flat(), ({ timelineId }) => timelineId);
 }
 
 /** Ignores the 404 with which a pageserver responds if its Neon is too old to archive timelines. */

@@ -11,10 +11,7 @@ export class RecoveryQueue<Item extends Pair> {
   }
 
   add(item: Item): void {
-    const pair = pairOf(item);
-    const items = this.byPair.get(pair) ?? new SortedList(this.order);
-    this.byPair.set(pair, items);
-    items.add(item);
+    this.byPair.getOrInsertComputed(pairOf(item), () => new SortedList(this.order)).add(item);
   }
 
   delete(item: Item): void {

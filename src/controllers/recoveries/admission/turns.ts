@@ -48,10 +48,7 @@ export class Turns<Ticket extends Pair> {
    * Rejects if `signal` is aborted during the wait.
    */
   async take(ticket: Ticket, signal: AbortSignal): Promise<Running> {
-    let admit = (): void => undefined;
-    const admitted = new Promise<void>((resolve) => {
-      admit = resolve;
-    });
+    const { promise: admitted, resolve: admit } = Promise.withResolvers<void>();
     this.waiting.set(ticket, admit);
     this.queue.add(ticket);
     this.admit();

@@ -24,7 +24,7 @@ export function ancestryOf({
   const named = causeFor(timelineId);
   if (named !== undefined) return { ancestor: undefined, lostWith: named };
   const links: BranchLink[] = [];
-  for (let branch = timelineId; links.length < DEPTH_MAX; ) {
+  for (let branch = timelineId; links.length < DEPTH_MAX;) {
     const point = cluster.pageservers?.positions.ancestorOf({ tenantId, timelineId: branch });
     if (point === undefined) break;
     const ancestor = point.timelineId;

@@ -102,7 +102,7 @@ function kindOfDoubt(owner: TimelineRecord, branch: TimelineId, id: string): Bra
 /** The timeline and its ancestors, the oldest first. */
 function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContext): TimelineId[] {
   const line: TimelineId[] = [];
-  for (let next: TimelineId | undefined = timelineId; next !== undefined && line.length < DEPTH_MAX; ) {
+  for (let next: TimelineId | undefined = timelineId; next !== undefined && line.length < DEPTH_MAX;) {
     line.unshift(next);
     next = cluster.pageservers?.positions.ancestorOf({ tenantId, timelineId: next })?.timelineId;
   }

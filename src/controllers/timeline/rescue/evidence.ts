@@ -133,7 +133,7 @@ export async function findRemoteWal(
   try {
     if (!(await exists(last))) return { remoteLsn: isShadowed ? announcedEnd(replicas, end, size) : INVALID_LSN };
     for (let strides = 0; strides < STRIDES_MAX && (await exists(last + STRIDE)); strides++) last += STRIDE;
-    for (const limit = last + STRIDE; last < limit && (await exists(last + 1n)); ) last++;
+    for (const limit = last + STRIDE; last < limit && (await exists(last + 1n));) last++;
     const remoteLsn = lsn((last + 1n) * size);
     const isNext = !isShadowed && end === pageserver.lowestLsn;
     const found = isNext ? await withoutUnproven(observed, reader, end, remoteLsn, signal) : { remoteLsn };
