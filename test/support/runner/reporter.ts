@@ -1,5 +1,5 @@
 import { dirname, relative } from 'node:path';
-import { DefaultReporter, type TestModule, type TestSpecification, type UserConsoleLog } from 'vitest/node';
+import { DefaultReporter, type TestModule, type TestSpecification } from 'vitest/node';
 
 const SLOW_FILE_MS = 20_000;
 /** The line by which a test file reports what it skips for want of a tool. */
@@ -31,7 +31,7 @@ export default class FolderReporter extends DefaultReporter {
     super.onTestRunStart(specifications);
   }
 
-  override onUserConsoleLog(log: UserConsoleLog, ...rest: [('failed' | 'passed' | 'pending' | 'skipped')?]): void {
+  override onUserConsoleLog(...[log, ...rest]: Parameters<DefaultReporter['onUserConsoleLog']>): void {
     for (const [, what] of log.content.matchAll(LEFT_OUT)) this.leftOut.add(what ?? '');
     super.onUserConsoleLog(log, ...rest);
   }
