@@ -1,7 +1,9 @@
 import { once } from 'node:events';
 import { createServer as createHttpServer, request as httpRequest } from 'node:http';
+import { createSecureServer } from 'node:http2';
 import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { HttpClient, type HttpClientOptions } from '../../src/http/client.ts';
 import { readFixture } from '../support/fixtures.ts';
@@ -110,6 +112,17 @@ test('a proxy reads plain requests, and tunnels those over TLS', async () => {
   const strict = clientWith({ proxy: proxy.url, serverName: 'kubernetes.test' });
   const asking = strict.request({ method: 'GET', url: `https://api.test:${secure}/`, timeoutMs: 60_000 }, signal);
   await expect(asking).rejects.toMatchObject({ reason: 'Unreachable' });
+});
+
+test.each(['directly', 'through a proxy'])('a server that prefers HTTP/2 is asked in HTTP/1.1, %s', async (way) => {
+  const tls = { cert: readFixture('tls', 'kubernetes.test.crt'), key: readFixture('tls', 'kubernetes.test.key') };
+  const server = createSecureServer({ ...tls, allowHTTP1: true }, (asked, response) => response.end(asked.httpVersion));
+  const request = { method: 'GET', url: `https://127.0.0.1:${await listen(server)}/`, timeoutMs: 60_000 } as const;
+  const proxy = way === 'directly' ? {} : { proxy: (await startProxy()).url };
+  const client = clientWith({ ...proxy, ca: tls.cert.toString(), serverName: 'kubernetes.test' });
+  expect((await client.request(request, signal)).text).toBe('1.1');
+  const download = await client.download(request, signal);
+  expect(await text(download.body)).toBe('1.1');
 });
 
 test('large responses are bounded together, and free their share when they end', async () => {
