@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { freePort } from '../free-port.ts';
 import { buildOnce, type GoBuild, go } from '../go-build.ts';
 
-const VERSION = 'v1.8.0';
+const VERSION = 'v1.12.0';
 const MODULE = `github.com/versity/versitygw/cmd/versitygw@${VERSION}`;
 export const BUCKET = 'safekeepers';
 export const CREDENTIALS = { accessKeyId: 'test-access', secretAccessKey: 'test-secret' };
