@@ -141,7 +141,7 @@ test('prints commands that work as they are', async () => {
     const [, command = ''] = /→ (.+)/.exec((await run(line, { PATH })).stdout) ?? [];
     commands.push(command);
     // Refused, because nobody is there to confirm it.
-    const decided = await run(`cd ${DIST}/.. && ${command}`, { PATH: `${PATH}:${directory}` });
+    const decided = await run(`cd ${DIST}/.. && ${command}`, { PATH: `${directory}:${PATH}` });
     expect(decided, command).toMatchObject({ code: 3, stderr: expect.stringContaining('add --yes') });
   }
   expect(commands).toEqual([
