@@ -1,8 +1,8 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /**
- * Size of V8's space for new objects, both halves together. V8 begins with 2 MiB, returns to that when idle, and would
- * grow to 32 or more.
+ * Size of V8's space for new objects, both halves together. V8 begins with a small one, returns to that when idle, and
+ * would let it grow to 32 MiB or more.
  */
 const YOUNG_ENOUGH_BYTES = 8 * 1024 * 1024;
 /** The objects of concurrent reconciles live longer than those of a copy. */
@@ -16,6 +16,12 @@ function setFlag(flag: string): void {
   if (Number.parseInt(process.versions.v8, 10) <= FLAGS_UNTIL) setFlagsFromString(flag);
 }
 
+/** How much the space for new objects can hold, both halves together. Its `space_size` counts only the pages that V8 has used so far. */
+export function youngCapacityBytes(): number {
+  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  return young === undefined ? Number.POSITIVE_INFINITY : 2 * (young.space_used_size + young.space_available_size);
+}
+
 /**
  * Long-running commands keep little data but create much garbage, so the heap is collected after it has grown by a
  * fifth, not fourfold. The space for new objects may grow until most of them are garbage when it is full. Call it
@@ -25,8 +31,8 @@ export function keepHeapSmall(youngBytes = YOUNG_ENOUGH_BYTES): void {
   setFlag('--heap-growing-percent=20');
   let mayGrow: boolean | undefined;
   const look = () => {
-    const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-    const isSmall = young !== undefined && young.space_size < youngBytes;
+    // The space grows by doubling.
+    const isSmall = 2 * youngCapacityBytes() <= youngBytes;
     if (isSmall === mayGrow) return;
     mayGrow = isSmall;
     setFlag(`--semi-space-growth-factor=${isSmall ? 2 : 1}`);
