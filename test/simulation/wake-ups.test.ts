@@ -116,3 +116,27 @@ test('a guard that is turned off stays for a rollout that no watch has reported'
     expect(await world.within(180, () => world.protection!.outdated.length === 0 && !isGuarded(world))).toBe(true);
   });
 });
+
+test('the operator stores where the shards agree within seconds of first seeing a timeline', async () => {
+  const setup = {
+    installedLate: true,
+    pageserver: true,
+    storageController: true,
+    hasShards: true,
+    timelines: 3,
+    busy: 0,
+  };
+  await scenario(setup, async (world) => {
+    const { neon, resources } = world;
+    const baselines = () => neon.timelines.map((each) => resources.objectOf(each)?.status?.baseline);
+    const expectStoredWithin = async (seconds: number) => {
+      expect(await world.within(60, () => baselines().every(Boolean))).toBe(true);
+      expect(await world.within(seconds, () => baselines().every((each) => each?.shardsAgreeLsn))).toBe(true);
+    };
+    world.operator.start();
+    await expectStoredWithin(3);
+    await world.pass(30);
+    neon.createTimeline(world.placement(1));
+    await expectStoredWithin(1);
+  });
+});

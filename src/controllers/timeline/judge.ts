@@ -92,9 +92,8 @@ function isHalfSeeded({ record }: Observed, { planned, rescuing }: Acted): boole
   return record.memberFacts.isHalfSeeded && planned.plan.kind !== 'Settled';
 }
 
-function latestPositions({ cluster, timeline, record, rescue, clock }: Observed, { planned, rescuing }: Acted) {
+function latestPositions({ ingested, record, rescue, clock }: Observed, { planned, rescuing }: Acted) {
   const givenUpLsn = givenUpUploadsEnd(planned.replicas, undecidedPlanOf(rescuing?.entry) ?? rescue);
-  const ingested = cluster.pageservers?.positions.ingested(timeline);
   return learnPositions(record.positions, planned, clock.wallTimeMs(), { givenUpLsn, ingested });
 }
 

@@ -45,6 +45,9 @@ export async function observe(
   if (isRequested) retryAtOnce(context);
   if (isRequested || record.isStale) tracking.disks.expire();
 
+  if (record.verdict === undefined && !record.isInherited)
+    await cluster.pageservers?.positions.readNew(context.timeline, signal);
+
   const ids = replicasToRead(context);
   const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
   let round = await readAndCompare(context, ids, known, signal);

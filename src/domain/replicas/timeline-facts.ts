@@ -312,10 +312,12 @@ export function migrateBaseline(
  * - The last known WAL of every replica reaches the pageserver's position, and every branch point.
  * - The pageserver has all known commits.
  * - The pageserver has read and uploaded the WAL up to the LSN at which the replicas begin.
+ * - If the tenant has several shards, an LSN up to which they agree is stored.
  */
 export function isExplained({ baseline, replicas }: Positions, ingested: Ingested): boolean {
   const { lowestLsn, highestLsn, branches = [] } = ingested;
   if (baseline !== undefined && dependsOnMemory([baseline.startLsn], ingested)) return false;
+  if (ingested.isSharded === true && baseline?.shardsAgreeLsn === undefined) return false;
   const committedLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, highestLsn);
   const reaches = (position: KnownPosition) => 'flushLsn' in position && position.flushLsn >= committedLsn;
   if (baseline !== undefined && baseline.endLsn > highestLsn + PAGE_HEADER_BYTES_MAX) return false;

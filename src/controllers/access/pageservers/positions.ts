@@ -88,8 +88,8 @@ const BEHIND_BYTES = 1024n * 1024n;
 const STUCK_MS = 4 * 60_000;
 
 /**
- * How far the pageservers have read each timeline. The positions are fetched in the background, so that no reconcile
- * waits for a pageserver.
+ * How far the pageservers have read each timeline. The positions are fetched in the background, so that a routine
+ * reconcile does not wait for a pageserver.
  */
 export class Positions {
   private readonly options: PositionsOptions;
@@ -105,6 +105,7 @@ export class Positions {
   private readonly missing = new Map<TenantId, number>();
   private lookedAtMs = Number.NEGATIVE_INFINITY;
   private hasSwept = false;
+  private isSweeping = false;
 
   constructor(options: PositionsOptions) {
     this.options = options;
@@ -179,6 +180,17 @@ export class Positions {
     return { answer: { kind: 'Position', ...known }, ageMs, unmovedMs: reading.readAtMs - known.movedAtMs };
   }
 
+  /**
+   * Like `readNow`, for a timeline that the operator sees for the first time, so that its first status already rests on the pageserver's
+   * position. While a sweep runs or is due, the timeline is left to the sweeps: otherwise a new operator would ask about all tenants without
+   * a pause. Nobody waits for a pageserver that is known to be unreachable.
+   */
+  async readNew(timeline: TenantTimelineId, signal: AbortSignal): Promise<void> {
+    const { clock, directory } = this.options;
+    if (this.isSweeping || clock.monotonicMs() >= this.sweepAtMs || directory.problem !== undefined) return;
+    if (this.ingested(timeline) === undefined) await this.readNow(timeline, signal);
+  }
+
   /** Asks the pageservers for the timeline's position, and waits for the request to end. False if it does not end within a few seconds. */
   async readNow(timeline: TenantTimelineId, signal: AbortSignal): Promise<boolean> {
     using deadline = startDeadline(limits.probeTimeoutMs, "reading the pageserver's position", signal);
@@ -233,8 +245,10 @@ export class Positions {
   async run(): Promise<void> {
     const { clock, closed } = this.options;
     while (!closed.aborted) {
-      if (clock.monotonicMs() >= this.sweepAtMs) await this.sweep();
+      this.isSweeping = clock.monotonicMs() >= this.sweepAtMs;
+      if (this.isSweeping) await this.sweep();
       else if (this.missing.size > 0 && clock.monotonicMs() - this.lookedAtMs >= LOOK_AGAIN_MS) await this.lookAgain();
+      this.isSweeping = false;
       await clock.sleep(TICK_MS, closed).catch(() => undefined);
     }
   }
