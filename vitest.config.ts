@@ -26,8 +26,6 @@ export const COMMON: TestUserConfig = {
   expect: { poll: { timeout: PATIENCE_MS, interval: 50 } },
 };
 
-/** A project that has no number of its own follows `--maxWorkers`. */
-const PROJECT = { maxWorkers: 0 };
 const files = filesOfTier(import.meta.dirname, process.env.TEST_TIER);
 const isolated = filesWithOwnProcess(import.meta.dirname, files);
 
@@ -38,9 +36,9 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { ...PROJECT, name: 'shared', include: files, exclude: isolated, isolate: false },
+        test: { name: 'shared', include: files, exclude: isolated, isolate: false },
       },
-      { extends: true, test: { ...PROJECT, name: 'isolated', include: isolated } },
+      { extends: true, test: { name: 'isolated', include: isolated } },
     ],
     env: {
       // What is printed depends on it, and a bare machine has none.
