@@ -20,10 +20,17 @@ const WITHOUT_KUBERNETES_LIBRARY: Plugin = {
   },
 };
 
+const require = createRequire(import.meta.url);
+
+/** A subscription to one of Node's channels would keep a whole simulator in memory for good. The simulation has no sockets to report on. */
+function requireForSimulator(name: string): unknown {
+  return name === 'node:diagnostics_channel' ? { ...require(name), subscribe: () => undefined } : require(name);
+}
+
 export async function loadSimulator(edits: readonly Edit[] = []): Promise<typeof Campaign> {
   const module = { exports: {} };
   const load = compileFunction(await bundleSimulator(edits), ['module', 'require'], { filename: 'simulator.js' });
-  load(module, createRequire(import.meta.url));
+  load(module, requireForSimulator);
   return module.exports as typeof Campaign;
 }
 
