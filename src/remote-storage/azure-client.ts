@@ -6,6 +6,7 @@ import {
   type CopyStatusType,
   newPipeline,
   RestError,
+  StorageResponseFormat,
   StorageSharedKeyCredential,
 } from '@azure/storage-blob';
 import { limits } from '../base/limits.ts';
@@ -70,7 +71,9 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
       }
     },
     list: async (prefix, continuationToken, abortSignal) => {
-      const objects = client.listBlobsByHierarchy('/', { prefix, abortSignal, includeCopy: true });
+      // The default format is Arrow, which the SDK reads as a stream, so that our client's limit on a response's size would not apply.
+      const responseFormat = StorageResponseFormat.Xml;
+      const objects = client.listBlobsByHierarchy('/', { prefix, abortSignal, includeCopy: true, responseFormat });
       const pages = objects.byPage(continuationToken === undefined ? {} : { continuationToken });
       for await (const { segment, continuationToken: next } of pages) {
         const whole = segment.blobItems.filter(({ properties }) => isWhole(properties.copyStatus));

@@ -17,7 +17,7 @@ interface SdkRequest {
   /** 0 without one. */
   readonly timeout: number;
   readonly abortSignal?: unknown;
-  /** With these statuses the response is the content of an object. */
+  /** With these statuses the response is wanted as a stream. Infinity stands for every status. */
   readonly streamResponseStatusCodes?: ReadonlySet<number>;
 }
 
@@ -86,7 +86,7 @@ export class AzureHttp {
     const { status, headers, body } = await this.http.stream(request, signal);
     const content = Readable.from(body, { objectMode: false });
     const answer = { status, headers: flatHeaders(headers) };
-    return streamed.has(status)
+    return streamed.has(status) || streamed.has(Number.POSITIVE_INFINITY)
       ? { ...answer, readableStreamBody: content }
       : { ...answer, bodyAsText: await text(content) };
   }
