@@ -88,7 +88,9 @@ function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Bas
  * before the join, so the field is cleared in two cases:
  * - The pageserver's position is at or before `joinedLsn`.
  * - The comparison with a replica that begins at or before `joinedLsn` shows that the pageserver has one history. This holds even if
- *   another replica shows a join, because damaged WAL on a replica can look like a join, but never like one history.
+ *   another replica shows a join, because damaged WAL on a replica can look like a join, but never like one history. With several shards,
+ *   such a comparison does not clear a stored join. Only the first shard is compared, and a crash may have undone the join on that shard
+ *   alone.
  */
 export function withJoin(
   {
@@ -111,7 +113,8 @@ export function withJoin(
     return withJoinedLsn(isNews ? { ...known, replacedBytes } : known, join.lsn);
   }
   const hasGoneBack = ingested !== undefined && ingested.highestLsn <= (before?.joinedLsn ?? INVALID_LSN);
-  return withJoinedLsn(next, isRefuted(before?.joinedLsn) || hasGoneBack ? undefined : before?.joinedLsn);
+  const isUndone = hasGoneBack || (ingested?.isSharded === false && isRefuted(before?.joinedLsn));
+  return withJoinedLsn(next, isUndone ? undefined : before?.joinedLsn);
 }
 
 function withJoinedLsn(baseline: Baseline | undefined, joinedLsn: Lsn | undefined): Baseline | undefined {

@@ -5,7 +5,7 @@ import { baselineOf, written } from '../../support/domain/rescues.ts';
 const known = baselineOf(written(500, [1, 100]));
 const logOf = (...values: Parameters<typeof written>) => written(...values).status;
 const showing = (join: object) => ({ ...logOf(900, [1, 100], [2, 500]), sharedCommit: { continuity: 'Yes', join } });
-const at = (lsn: bigint, more = {}) => ({ lowestLsn: lsn, highestLsn: lsn, ...more });
+const at = (lsn: bigint, more = {}) => ({ lowestLsn: lsn, highestLsn: lsn, isSharded: false, ...more });
 const JOINED = showing({ kind: 'Joined', forkLsn: 500n, lsn: 700n });
 
 test('a join is looked for only where the pageserver may have had more of another history', () => {
@@ -55,4 +55,14 @@ test.each([
 ])('a join is forgotten when %s, but not the loss of the old commits', (_when, ingested, logs) => {
   const baseline = { ...known, joinedLsn: 700n, replacedBytes: 200n };
   expect(withJoin({ baseline, ingested }, baseline, logs)).toEqual({ ...known, replacedBytes: 200n });
+});
+
+test('with several shards, only a pageserver that has gone back undoes a join', () => {
+  const baseline = { ...known, joinedLsn: 500n };
+  const joinedLsnAt = (ingested: object) =>
+    withJoin({ baseline, ingested }, baseline, [showing({ kind: 'OneHistory' })])?.joinedLsn;
+  expect(joinedLsnAt(at(900n, { isSharded: true }))).toBe(500n);
+  expect(joinedLsnAt(at(900n, { isSharded: undefined }))).toBe(500n);
+  expect(joinedLsnAt(at(400n, { isSharded: true, highestLsn: 900n }))).toBe(500n);
+  expect(joinedLsnAt(at(500n, { isSharded: true }))).toBeUndefined();
 });
