@@ -404,6 +404,10 @@ export const timelineStatusSchema = z
               "as in the ledger (the operator's ConfigMaps).",
           )
           .optional(),
+        isConfigured: z
+          .boolean()
+          .describe('Set if the timeline has a membership configuration, but `baseline` has no generation yet.')
+          .optional(),
       })
       .meta({ 'x-kubernetes-map-type': 'atomic' })
       .describe("The operator's own bookkeeping, which may change in any release.")

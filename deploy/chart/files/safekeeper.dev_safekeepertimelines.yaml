@@ -728,6 +728,9 @@ spec:
                         the same as in the ledger (the operator's ConfigMaps).
                       maxLength: 96048
                       type: string
+                    isConfigured:
+                      description: Set if the timeline has a membership configuration, but `baseline` has no generation yet.
+                      type: boolean
                     rescue:
                       description: What the rescue stores in addition to status.rescue.
                       properties:

@@ -10,7 +10,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Baseline } from '../../domain/history/baseline.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { formatLsn, parseLsn } from '../../domain/lsn.ts';
-import { type Generation, generation } from '../../domain/membership.ts';
+import { type Generation, generation, INVALID_GENERATION } from '../../domain/membership.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { parseTerm } from '../../domain/term.ts';
 import { completeBaseline, type KnownPosition, type MemberFacts } from '../../domain/replicas/timeline-facts.ts';
@@ -34,8 +34,9 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     members: parseIds(members),
     membersWhenWhole: parseIds(whole),
     holders: parseIds(holders ?? [...whole, ...idsOf(({ commitLsn }) => commitLsn !== undefined)]),
-    // Look for a membership generation in the baseline too, because the status stores no generation for a lost replica.
-    isConfigured: [...replicas, baseline].some((entry) => (entry?.generation ?? '0') !== '0'),
+    isConfigured:
+      parsed.value.internal?.isConfigured ??
+      [...replicas, baseline].some((entry) => (entry?.generation ?? '0') !== '0'),
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
     isDeletedAtController: parsed.value.isDeletedAtController ?? false,
     needsSeeds: needsSeeds(parsed.value.rescue),
@@ -58,7 +59,15 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
   return { memberFacts, positions, losses: parseLosses(lost, clock) };
 }
 
-/** The status fields that {@link factsOf} reads, except `replicas` and `replacement`. */
+/**
+ * The value of `status.internal.isConfigured`. The field is needed only while the baseline has no generation, that is, until the timeline
+ * has been seen on all its members. The replicas' entries cannot take its place, because the entry of a lost replica has no generation.
+ */
+export function configuredEntry({ memberFacts, positions: { baseline } }: Facts): true | undefined {
+  return (memberFacts.isConfigured && (baseline?.generation ?? INVALID_GENERATION) === INVALID_GENERATION) || undefined;
+}
+
+/** The status fields that {@link factsOf} reads, except `replicas`, `replacement` and `internal`. */
 export function factEntries(
   { memberFacts, positions: { baseline } }: Facts,
   isReady: boolean,

@@ -27,7 +27,7 @@ import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
 import { packBranches } from '../../api/packed-branches.ts';
-import { factEntries, replicaEntry } from '../state/stored-facts.ts';
+import { configuredEntry, factEntries, replicaEntry } from '../state/stored-facts.ts';
 import { handledDecisions } from './decisions.ts';
 import { type FailedRecovery, fenceEntry } from '../state/tracking.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
@@ -77,7 +77,7 @@ export function buildStatus(
     proposal: proposal === undefined ? undefined : proposalEntry(proposal),
     recovery: task === undefined ? failedEntry(failed, planned.plan) : recoveryEntry(task),
     rescue: rescuing?.entry,
-    internal: internalEntry(before, rescuing, packBranches(record.branches)),
+    internal: internalEntry(before, rescuing, packBranches(record.branches), configuredEntry(facts)),
     replacement: replacementEntry(context, planned),
     fencedTerm: fencedTerm === undefined ? before.fencedTerm : String(fencedTerm),
     fence: fence === undefined ? undefined : fenceEntry(fence),
@@ -86,10 +86,16 @@ export function buildStatus(
   };
 }
 
-function internalEntry(before: SafekeeperTimelineStatus, rescuing: Judged['rescuing'], branches: string) {
+function internalEntry(
+  before: SafekeeperTimelineStatus,
+  rescuing: Judged['rescuing'],
+  branches: string,
+  isConfigured: true | undefined,
+): SafekeeperTimelineStatus['internal'] {
+  const unlessEmpty = <Entry extends object>(entry: Entry | undefined) =>
+    Object.values(entry ?? {}).some((value) => value !== undefined) ? entry : undefined;
   const rescue = rescuing?.entry === undefined ? undefined : (rescuing.notes ?? before.internal?.rescue);
-  const notes = Object.values(rescue ?? {}).some((value) => value !== undefined) ? { rescue } : undefined;
-  return branches === '' ? notes : { ...notes, branches };
+  return unlessEmpty({ rescue: unlessEmpty(rescue), branches: branches === '' ? undefined : branches, isConfigured });
 }
 
 /** The status of an object whose replicas were not read. It keeps all facts from the previous status. */
@@ -224,7 +230,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     sorted(status.replacement),
     // `walForeignBytes` grows with every commit of a compute that runs on outdated replicas. Write the status only when it has doubled.
     sorted({ ...status.rescue, walForeignBytes: Math.floor(Math.log2(status.rescue?.walForeignBytes ?? 1)) }),
-    [sorted(status.internal?.rescue), status.internal?.branches],
+    [sorted(status.internal?.rescue), status.internal?.branches, status.internal?.isConfigured],
     status.history?.map(({ startedAt, recipient, outcome }) => [startedAt, recipient, outcome]),
     [status.lastHandledApprove, status.lastHandledForceDonor, status.lastHandledRescue, status.lastHandledReconcileAt],
     ownConditions(status.conditions, CONDITION_TYPES)?.map(({ type, status, reason, observedGeneration, message }) => [
