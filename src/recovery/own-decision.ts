@@ -157,6 +157,7 @@ function explainRefusal(
       if (plan.remedy === 'CorrectMembers') return plan.message;
       return "The timeline has no membership configuration, so its members are known only if there are exactly three safekeepers, including this one. Name all other safekeepers with --peer, or name the timeline's members (an odd number) with --members. Run the command once for each set of members.";
     case 'BranchInDoubt':
+    case 'BranchWaitsForWal':
     case 'PageserverHasLastCopy':
     case 'GenerationConflict':
     case 'ReplacedSafekeeperRuns':

@@ -377,3 +377,29 @@ test.each([
     await until(it, () => it.entryOf(branch.timeline)?.phase === 'Retired');
   }),
 );
+
+test.each([
+  ['together with the safekeepers', 0],
+  ['after the safekeepers have returned', 100],
+])('a branch waits for a compute on its ancestor if the pageserver restarts %s', (_when, laterS) =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    const branch = await exposedBranch(it);
+    branch.start();
+    await it.stopComputes();
+    it.strike([], 'Empty', () => laterS === 0 && pageserver.crash());
+    if (laterS > 0) {
+      await world.pass(laterS);
+      await it.untilSafe(1);
+      pageserver.crash();
+    }
+    await world.pass(75);
+    expect(pageserver.cannotServe(branch.timeline)).toBe(true);
+    expect(world.resources.status.state).toBe('BranchWaitsForWal');
+    expect(world.resources.objectOf(mainOf(it))?.status?.message).toContain(branch.timeline.id);
+
+    await writeOn(it, 5);
+    await it.untilSafe(60);
+    expect(pageserver.cannotServe(branch.timeline)).toBe(false);
+  }),
+);

@@ -31,6 +31,7 @@ import { judgeDoubt } from './rescue/doubted-branch.ts';
 import { learnLostBranches, learnMissingBranchPoint, learnOwedBranchPoint } from './rescue/lost-branches.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
+import { judgeWaitingBranch } from './waiting-branch.ts';
 import { isDecidable, needsSeeds, undecidedPlanOf } from '../../api/rescue.ts';
 
 /**
@@ -69,7 +70,8 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
   const ofReplicas = judgeRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
   const ofBranches = checkBranches(observed, acted, ofReplicas, positions.baseline === undefined);
-  const outcome = ofBranches.kind === 'Settled' ? (judgeUpload(observed) ?? ofBranches) : ofBranches;
+  const outcome =
+    ofBranches.kind === 'Settled' ? (judgeUpload(observed) ?? judgeWaitingBranch(observed) ?? ofBranches) : ofBranches;
   const conditions = conditionsOf(outcome, { ...planned, paused });
   const verdict = {
     ...verdictOf(observed, planned, outcome, conditions),

@@ -110,6 +110,10 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Find out when the branch was created, and then keep or retire the branch with the annotation that the timeline’s message gives.',
     more: prose`See ${link('branches in doubt', 'lost-timelines.md#branches-in-doubt')}.`,
   },
+  BranchWaitsForWal: {
+    todo: 'Start a compute on this timeline, not on the branch.',
+    more: prose`A safekeeper sends the pageserver only WAL that it knows to be committed, and saves its commit position only every five minutes. So after a power failure, the safekeepers may not send the last WAL again, although the pageserver has lost that WAL too. A compute’s election tells them the commit position. You can stop the compute as soon as it runs.`,
+  },
   PageserverHasLastCopy: {
     todo: 'Keep the pageserver running, and write to the timeline once.',
     more: prose`All replicas were lost, and a compute or a rescue has created them again at the pageserver’s position. The pageserver has not uploaded the WAL before that position to remote storage yet. The pageserver uploads within the tenant’s ${code('checkpoint_timeout')}, ten minutes by default, but only if some WAL since its last upload changes data. ${code('SELECT txid_current()')} writes such WAL, and changes no table. The operator notices the upload within a minute.`,

@@ -45,6 +45,8 @@ export const REASONS = {
   TimelineDeleted: 'A member or the storage controller reports that the timeline was deleted.',
   Retired: 'The timeline cannot go on under its id, and was given up. It does not block maintenance.',
   BranchInDoubt: 'This branch may depend on WAL that its parent has lost. The branch’s replicas are healed as usual.',
+  BranchWaitsForWal:
+    'A branch of this timeline cannot be read, because the pageserver lacks WAL before the branch point. The replicas have that WAL.',
   PageserverHasLastCopy:
     'Some committed WAL exists only in the pageserver’s memory, so a restart of the pageserver would lose it.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it once had.',

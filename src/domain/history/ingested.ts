@@ -77,6 +77,19 @@ export function dependsOnMemory(starts: readonly Lsn[], { uploadedLsn = INVALID_
   );
 }
 
+/**
+ * The branches that the pageserver could not serve after a crash, although a replica has the WAL up to their branch points. The pageserver
+ * has not uploaded that WAL, and no replica would send it again, because a safekeeper sends only WAL that it knows to be committed.
+ */
+export function branchesAfterCommit(logs: readonly Log[], { branches = [], uploadedLsn }: Ingested): BranchPoint[] {
+  return branches.filter(
+    ({ lsn }) =>
+      lsn > (uploadedLsn ?? lsn) &&
+      logs.every(({ commitLsn }) => commitLsn < lsn) &&
+      logs.some(({ flushLsn }) => flushLsn >= lsn),
+  );
+}
+
 /** Whether the pageserver is proven to have other WAL than this log. */
 export function differsFromPageserver({ sharedCommit }: Log): boolean {
   return sharedCommit?.continuity === 'No';

@@ -51,6 +51,8 @@ interface Causes {
     readonly keep: { readonly key: string; readonly value: string };
     readonly doubt: BranchDoubt;
   };
+  /** A branch begins in WAL that the pageserver lacks, and that no replica knows to be committed. */
+  CommitForgotten: object;
   /** The replicas were created anew at some LSN, and part of the WAL before that LSN exists only in the pageserver's memory. */
   NotUploaded: object;
   /** `selector` finds the objects that the operator made for a cluster which no longer exists. */
@@ -148,6 +150,9 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   BranchInDoubt: ({ keep, doubt }) => ({
     text: BRANCH_QUESTIONS[doubt],
     action: { kind: 'AnnotateTimeline', ...keep },
+  }),
+  CommitForgotten: () => ({
+    text: 'Start a compute on this timeline, not on the branch. Its election tells the safekeepers that the WAL is committed. You can stop the compute as soon as it runs',
   }),
   NotUploaded: () => ({
     text: 'Keep the pageserver running. Connect to a compute of this timeline, starting one if none runs, and run "SELECT txid_current()". The pageserver then uploads the WAL by itself, by default within ten minutes',

@@ -97,6 +97,7 @@ export type BlockedReason = Extract<
   | 'ReplicaSealed'
   | 'ReplicaStuck'
   | 'BranchInDoubt'
+  | 'BranchWaitsForWal'
   | 'PageserverHasLastCopy'
   | 'GenerationConflict'
   | 'ReplacedSafekeeperRuns'

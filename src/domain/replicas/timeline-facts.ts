@@ -309,8 +309,8 @@ export function migrateBaseline(
 /**
  * Whether the stored positions agree with the pageserver's position, so that the operator need not read the replicas again to compare them
  * with the pageserver. They agree if all of these hold:
- * - The last known WAL of every replica reaches the pageserver's position, and every branch point.
- * - The pageserver has all known commits.
+ * - The last known WAL of every replica reaches the pageserver's position.
+ * - The pageserver has all known commits, and the WAL up to every branch point.
  * - The pageserver has read and uploaded the WAL up to the LSN at which the replicas begin.
  * - If the tenant has several shards, an LSN up to which they agree is stored.
  */
@@ -318,8 +318,8 @@ export function isExplained({ baseline, replicas }: Positions, ingested: Ingeste
   const { lowestLsn, highestLsn, branches = [] } = ingested;
   if (baseline !== undefined && dependsOnMemory([baseline.startLsn], ingested)) return false;
   if (ingested.isSharded === true && baseline?.shardsAgreeLsn === undefined) return false;
-  const committedLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, highestLsn);
-  const reaches = (position: KnownPosition) => 'flushLsn' in position && position.flushLsn >= committedLsn;
+  if (branches.some(({ lsn }) => lsn > lowestLsn)) return false;
+  const reaches = (position: KnownPosition) => 'flushLsn' in position && position.flushLsn >= highestLsn;
   if (baseline !== undefined && baseline.endLsn > highestLsn + PAGE_HEADER_BYTES_MAX) return false;
   return (
     [...replicas.values()].every(reaches) && (baseline?.startLsn ?? INVALID_LSN) <= lowestLsn + PAGE_HEADER_BYTES_MAX

@@ -10,6 +10,7 @@ import {
   asksAboutBranch,
   beginsAfterPageserver,
   dependsOnPageserver,
+  hasStarvedBranch,
   describeReplicas,
   hasBegunAgain,
   hasDiskFromBeforeSeeds,
@@ -84,6 +85,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   if (neon.liveTimelines.some((each) => hasBegunAgain(world, each) || lacksSurvivorsTail(world, each))) return;
   if (neon.liveTimelines.some((each) => !each.isGivenUp && beginsAfterPageserver(world, each))) return;
   if (neon.liveTimelines.some((each) => dependsOnPageserver(world, each))) return;
+  if (resources.status.state === 'BranchWaitsForWal' && hasStarvedBranch(world)) return;
   if (neon.liveTimelines.some((each) => needsRecordBesideCompute(world, each))) return;
   if (asksAboutBranch(world) || (degraded > 0 && degraded <= mixedCount)) return;
   const detail = resources.describe();

@@ -12,6 +12,7 @@ import { exposes, ROUND_S } from './record.ts';
 import { Lately } from './spell.ts';
 import {
   dependsOnPageserver,
+  hasStarvedBranch,
   describeReplicas,
   hasAllData,
   hasDiskFromBeforeSeeds,
@@ -81,7 +82,8 @@ export class Reports {
     const isCalm =
       knowledge.watched(
         'calm',
-        neon.liveTimelines.every((each) => isHealthy(world, each) && !dependsOnPageserver(world, each)),
+        neon.liveTimelines.every((each) => isHealthy(world, each) && !dependsOnPageserver(world, each)) &&
+          !hasStarvedBranch(world),
       ) > ROUND_S;
     const isStuck = neon.pageserver?.takesNoWal === true && resources.condition('PageserverStuck') === 'True';
     if (isCalm && !isStuck && this.wasRightlySafe && resources.condition('Ready') === 'False' && !hasLeftovers(world)) {

@@ -58,6 +58,11 @@ export function dependsOnPageserver({ neon, pageserver }: World, timeline: Timel
   return pageserver !== undefined && !timeline.isGivenUp && Math.min(...starts) > pageserver.of(timeline).uploaded;
 }
 
+/** A branch cannot be read until a compute starts on its ancestor. */
+export function hasStarvedBranch({ neon, pageserver }: World): boolean {
+  return neon.liveTimelines.some((each) => pageserver?.starvesBranch(each));
+}
+
 /** A compute has begun it again on empty replicas. Even if that has lost nothing, nobody can know it, so a person has to decide. */
 export function hasBegunAgain(world: World, timeline: Timeline): boolean {
   return (

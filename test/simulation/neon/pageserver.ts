@@ -159,8 +159,21 @@ export class Pageserver {
     const having = ancestor.members
       .flatMap((id) => this.neon.safekeeper(id).replica(ancestor) ?? [])
       .filter((each) => each.log.end >= at && authorAt(each.log, at) === author && isReadable(each));
-    // After a fork, a rescue may have caused the wait, by creating replicas that lack the commit position. So that wait is not excused.
-    return !ancestor.hasEverForked && 2 * having.length > ancestor.members.length;
+    // After a fork, a rescue may have caused the wait. So that wait is not excused, and neither is one that only a compute can end.
+    return !ancestor.hasEverForked && 2 * having.length > ancestor.members.length && !this.starvesBranch(ancestor);
+  }
+
+  /** Whether a branch begins in WAL that it lacks, and that a replica has, but none knows to be committed. */
+  starvesBranch(timeline: Timeline): boolean {
+    const replicas = timeline.members.flatMap((id) => this.neon.safekeeper(id).replica(timeline) ?? []);
+    return [...this.ancestors].some(
+      ([branch, [ancestor, at]]) =>
+        ancestor === timeline &&
+        !branch.isDeleted &&
+        this.shardsOf(timeline).some(({ memory }) => memory < at) &&
+        replicas.every(({ commit }) => commit < at) &&
+        replicas.some(({ log }) => log.end >= at),
+    );
   }
 
   upload(isDue: (timeline: Timeline) => unknown = () => true): void {

@@ -174,7 +174,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     ...forEach((world, each) => world.orderStart(each)),
   },
   'starts a compute': {
-    words: /no compute is connected. Start one|starting one if none runs/,
+    words: /no compute is connected. Start one|starting one if none runs|Start a compute on this timeline/,
     applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
     perform: ({ neon }, { timeline }) => neon.startCompute(timeline!),
   },
