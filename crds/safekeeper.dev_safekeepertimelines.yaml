@@ -1158,8 +1158,8 @@ spec:
                       description: Whether a compute has contacted a replica since the loss. A compute cannot contact a sealed replica.
                       type: boolean
                     id:
-                      description: Id of the rescue's plan. It is a hash of the timeline, of where the kept WAL comes from, of keepLsn, and of
-                        everything that is given up.
+                      description: Id of the rescue's plan. It is a hash of the timeline, of where the kept WAL comes from, of the plan's
+                        keepLsn, and of everything that is given up.
                       maxLength: 64
                       type: string
                     invocation:
@@ -1204,7 +1204,7 @@ spec:
                       type: boolean
                     keepLsn:
                       description: Your decision to rescue is valid only if the WAL up to this LSN can be kept. If less is left, the rescue is
-                        abandoned and needs a new decision.
+                        abandoned and needs a new decision. When the rescue begins, this value rises to lsn.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string

@@ -85,7 +85,7 @@ export const rescueSchema = z
       .string()
       .max(bounds.proposalIdLengthMax)
       .describe(
-        "Id of the rescue's plan. It is a hash of the timeline, of where the kept WAL comes from, of keepLsn, and of " +
+        "Id of the rescue's plan. It is a hash of the timeline, of where the kept WAL comes from, of the plan's keepLsn, and of " +
           'everything that is given up.',
       ),
     decision: z
@@ -116,7 +116,7 @@ export const rescueSchema = z
     keepLsn: lsn()
       .describe(
         'Your decision to rescue is valid only if the WAL up to this LSN can be kept. If less is left, the rescue is ' +
-          'abandoned and needs a new decision.',
+          'abandoned and needs a new decision. When the rescue begins, this value rises to lsn.',
       )
       .optional(),
     source: safekeeperId()

@@ -1,5 +1,5 @@
 import type { TenantTimelineId } from '../ids.ts';
-import { formatLsn } from '../lsn.ts';
+import { formatLsn, parseLsn } from '../lsn.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf } from '../recovery/recovery-rules.ts';
 import { hasLastWriter } from './last-commits.ts';
@@ -17,7 +17,7 @@ import { isUnproven } from './source.ts';
 /**
  * The parsed value of the annotation `safekeeper.dev/rescue`. To begin a rescue, the value has the form
  * `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`. Otherwise it is `ID` and a word from {@link ORDERS}, such as `cancel`. `ID` is
- * the plan's id, a hash that also covers the values of `timeline` and `keep`.
+ * the plan's id, a hash that also covers the value of `timeline`. `keep` is the LSN at which the plan, as the person saw it, goes on.
  */
 export interface RescueDecision {
   readonly id: string;
@@ -38,9 +38,9 @@ const ORDERS: ReadonlyMap<string, RescueOrder> = new Map([
 const TERM_OF_PLAN = /^(timeline=[0-9a-f]+|keep=[0-9a-f]+\/[0-9a-f]+|gone=\d+(,\d+)*|delete-outdated)$/;
 
 /** The value to which a person sets the annotation `safekeeper.dev/rescue` to begin the rescue with this plan. */
-export function decisionFor({ timelineId }: TenantTimelineId, { id, keepLsn, absent, deletes }: RescuePlan): string {
+export function decisionFor({ timelineId }: TenantTimelineId, { id, lsn, absent, deletes }: RescuePlan): string {
   return [
-    `${id} timeline=${timelineId} keep=${formatLsn(keepLsn)}`,
+    `${id} timeline=${timelineId} keep=${formatLsn(lsn)}`,
     ...(absent.length > 0 ? [`gone=${absent.join(',')}`] : []),
     ...(deletes.length > 0 ? ['delete-outdated'] : []),
   ].join(' ');
@@ -85,8 +85,10 @@ export function judgeDecision(
 ): 'Decided' | 'Open' | 'Void' {
   if (order !== 'Begin' || plan.refusal !== undefined || plan.absent.some((each) => !gone.includes(String(each))))
     return 'Open';
-  const least = formatLsn(plan.keepLsn).toLowerCase();
-  if (id !== plan.id || timeline !== timelineId || (keep ?? least) !== least) return 'Void';
+  // A plan keeps its id when more WAL turns up, and also if that WAL is lost again. So only `keep` says how much the person has been shown.
+  const shownLsn = keep === undefined ? plan.keepLsn : parseLsn(keep);
+  const isKept = shownLsn !== undefined && plan.keepLsn <= shownLsn && shownLsn <= plan.lsn;
+  if (id !== plan.id || timeline !== timelineId || !isKept) return 'Void';
   return plan.deletes.length === 0 || deletesOutdated ? 'Decided' : 'Open';
 }
 

@@ -99,8 +99,8 @@ export interface RescuePlan {
   /** The LSN at which the timeline goes on. It may increase during the rescue, if more WAL is found. */
   readonly lsn: Lsn;
   /**
-   * The person has agreed to a rescue that keeps the WAL at least up to this LSN. It is 0 if an earlier release of the operator began the
-   * rescue.
+   * The least WAL that a rescue with this id may keep. In a plan, this is `lsn` as it was when the plan got its id. When the rescue begins,
+   * the value rises to the `lsn` of that moment. It is 0 if an earlier release of the operator began the rescue.
    */
   readonly keepLsn: Lsn;
   /** Branches that begin after `lsn`, or in a history that was replaced. */

@@ -54,15 +54,18 @@ export function beginRescue(
   plan: RescuePlan,
 ): Rescue {
   const { refusal: _refusal, survivor, source, deletes, readsPartialSegments, ...decided } = plan;
-  const common = { ...decided, startedMs: wallTimeMs, sinceMs: wallTimeMs, checkpointTimeout: undefined };
+  const common = {
+    ...decided,
+    keepLsn: plan.lsn,
+    startedMs: wallTimeMs,
+    sinceMs: wallTimeMs,
+    checkpointTimeout: undefined,
+  };
   if (survivor !== undefined) return { ...common, way: 'Survivor', phase: 'Uploading', survivor, detour: undefined };
   return {
     ...common,
     way: 'Pageserver',
     phase: 'Uploading',
-    // With a source replica, the pageserver has to read all of the source's usable WAL, which ends at `plan.lsn`. `plan.keepLsn` may be too
-    // low for that: if the source turned up after the plan was made, the plan has kept its old id and its old `keepLsn`.
-    keepLsn: source === undefined ? plan.keepLsn : plan.lsn,
     source,
     deletes,
     readsPartialSegments,

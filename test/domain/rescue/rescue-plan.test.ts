@@ -297,6 +297,20 @@ test('a decision fits one timeline and the least that it keeps, and lasts while 
   expect(verdicts).toEqual(['Decided', 'Void', 'Void', 'Void']);
 });
 
+test('a decision for a plan that has gained WAL is void once that WAL is lost again', () => {
+  const baseline = baselineOf(written(3_000, [1, 100]), { replacedBytes: 8n });
+  const { input, plan: first } = situation(ALL_LOST, { baseline });
+  const planAt = (lsn: bigint, earlier: typeof first) =>
+    planRescue({ ...input, pageserver: position(lsn) } as never, '', earlier);
+  const better = planAt(2_000n, first);
+  const worse = planAt(1_500n, better);
+  expect([better.id, worse.id]).toEqual([first.id, first.id]);
+  const judge = (plan: typeof first, shown: typeof first) =>
+    judgeDecision(TIMELINE, plan, parseDecision(decisionFor(TIMELINE, shown)));
+  expect([judge(better, first), judge(better, better), judge(worse, first)]).toEqual(['Decided', 'Decided', 'Decided']);
+  expect(judge(worse, better)).toBe('Void');
+});
+
 test('a decision lasts when the pageserver turns out to have all that was called lost, and more', () => {
   const { input, plan } = situation(ALL_LOST, { baseline: baselineOf(written(1_100, [3, 100])) });
   const planAt = (lsn: bigint, committedLsn: bigint, earlier: typeof plan) =>

@@ -487,6 +487,14 @@ test('a source is read even if the plan has kept the keepLsn of an earlier plan 
   expect(beginRescue(input, { ...plan, keepLsn: 1_000n })).toMatchObject({ source: 2n, keepLsn: 1_200n });
 });
 
+test.each([
+  ['the pageserver', ALL_LOST, 1_000n],
+  ['a survivor', { 1: LOST, 2: at(1_200), 3: LOST }, 1_200n],
+])('a rescue has to keep all that %s has when the rescue begins', (_place, answers, keepLsn) => {
+  const { input, plan } = situation(answers);
+  expect(beginRescue(input, { ...plan, keepLsn: 500n })).toMatchObject({ keepLsn });
+});
+
 test('a rescue does not end while its seeds begin after the upload of the pageserver', () => {
   const step = (end: number, uploadedLsn: bigint, more = {}) => {
     const replica = written(end, [3, 1_000]);

@@ -28,6 +28,8 @@ const IN_FLIGHT_S = 1.5;
 /** The last rescue of a timeline. */
 interface Decided {
   readonly plan: RescueEntry;
+  /** The LSN at which the timeline was to go on when the rescue began. If less is left after a fault, a person has to decide again. */
+  readonly begunAt: string;
   /** The acknowledged WAL that some part still had, and that no later fault has taken. */
   left: Log;
   /** One that can bring more, and whether it has reached every member. */
@@ -259,7 +261,7 @@ export class RescueChecks {
       world.trace?.(`    left: ${describeLeft(world, timeline)}`);
       yield* checkPlan(world, this.knowledge, timeline, entry, isAutomatic);
       this.abandonedLate.delete(timeline);
-      decided.set(timeline, { plan, stage: 'Begun', ...this.whatIsLeft(timeline, entry) });
+      decided.set(timeline, { plan, begunAt: entry.lsn, stage: 'Begun', ...this.whatIsLeft(timeline, entry) });
     }
     const { compute } = timeline;
     const isRunning = compute instanceof Postgres && compute.hasWalFrom(Infinity) && compute.connections.size > 0;
@@ -283,7 +285,7 @@ export class RescueChecks {
     const detail = `${describeReplicas(world, timeline)}: ${JSON.stringify(entry)}`;
     const isUndisturbed =
       this.faultAtMs < Math.min(Date.parse(entry.startedAt!) - world.time.wallMs, 0) + world.time.nowMs;
-    const promised = parsePosition(isUndisturbed ? rescue.plan.lsn : rescue.plan.keepLsn!);
+    const promised = parsePosition(isUndisturbed ? rescue.plan.lsn : rescue.begunAt);
     // A last record without data may be dropped.
     if (parsePosition(entry.lsn) < promised - Number(promised === timeline.emptyRecord?.end))
       yield { kind: 'a rescue keeps less than its plan', detail };
@@ -295,7 +297,7 @@ export class RescueChecks {
       };
   }
 
-  private whatIsLeft(timeline: Timeline, plan: RescueEntry): Omit<Decided, 'plan' | 'stage'> {
+  private whatIsLeft(timeline: Timeline, plan: RescueEntry): Omit<Decided, 'plan' | 'begunAt' | 'stage'> {
     const { acknowledged, compute, hasLostCommits } = timeline;
     // Which of two histories goes on is the person's choice.
     const readsPartialSegments = this.world.neon.bucket !== undefined;
