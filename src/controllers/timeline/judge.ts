@@ -70,8 +70,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
   const ofReplicas = judgeRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
   const ofBranches = checkBranches(observed, acted, ofReplicas, positions.baseline === undefined);
-  const outcome =
-    ofBranches.kind === 'Settled' ? (judgeUpload(observed) ?? judgeWaitingBranch(observed) ?? ofBranches) : ofBranches;
+  const outcome = checkPageserver(observed, ofBranches);
   const conditions = conditionsOf(outcome, { ...planned, paused });
   const verdict = {
     ...verdictOf(observed, planned, outcome, conditions),
@@ -150,6 +149,12 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
   const doubt = judgeDoubt(observed);
   if (doubt !== undefined || observed.record.branches.cutLsn === undefined) return doubt ?? outcome;
   return { ...outcome, untilMs: Math.min(outcome.untilMs ?? Infinity, observed.clock.monotonicMs() + RECHECK_MS) };
+}
+
+/** Returns a different outcome for a healthy timeline if the pageserver needs WAL that the replicas could not send it. */
+function checkPageserver(observed: Observed, outcome: Outcome): Outcome {
+  if (outcome.kind !== 'Settled') return outcome;
+  return judgeUpload(observed) ?? judgeWaitingBranch(observed) ?? outcome;
 }
 
 /**
