@@ -77,6 +77,11 @@ export function survivorDecision(id: SafekeeperId): string {
   return `${SURVIVOR}${id}`;
 }
 
+/** Whether a rescue is copying one of the witnesses, its survivor. */
+export function isRescued({ decisions }: PlanInput, replicas: readonly Replica[]): boolean {
+  return witnessesOf(replicas).some(({ id }) => decisions.forced === survivorDecision(id));
+}
+
 /** Whether the value was made by {@link survivorDecision}. Only a rescue may use such a value. It is not valid in `force-donor`. */
 export function isSurvivorDecision(value: string | undefined): boolean {
   return value?.startsWith(SURVIVOR) === true;

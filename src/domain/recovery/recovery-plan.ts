@@ -28,7 +28,7 @@ import {
 } from '../members/membership-change.ts';
 import { askController, controllerObjection, planDisowned } from '../members/ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
-import { describeInterruption, isApproval, isSurvivorDecision, makeProposal, survivorDecision } from './proposal.ts';
+import { describeInterruption, isApproval, isRescued, isSurvivorDecision, makeProposal } from './proposal.ts';
 import {
   planConflict,
   describeUnchecked,
@@ -378,10 +378,6 @@ function hasNoQuorum(input: PlanInput, members: Members, replicas: readonly Repl
   return (
     isQuorumLost(members, replicas) || (isRescued(input, replicas) && !hasWitnessBound(members, witnessesOf(replicas)))
   );
-}
-
-function isRescued({ decisions }: PlanInput, replicas: readonly Replica[]): boolean {
-  return witnessesOf(replicas).some(({ id }) => decisions.forced === survivorDecision(id));
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Members } from '../members/members.ts';
 import { areMajority } from '../membership.ts';
 import type { MeasuredSpace } from '../observation.ts';
 import { blocked, type Plan, type PlanInput, wait } from './plan.ts';
+import { isRescued } from './proposal.ts';
 import { REASONS } from '../conditions/reasons.ts';
 import { chooseDonor, hasWitnessBound, highestTerm, possibleDonors, sendsWal, witnessesOf } from './recovery-intent.ts';
 import { GRACE_PERIOD_MIN_MS, sameAnswerForMs } from './recovery-memory.ts';
@@ -103,7 +104,7 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
  * cause is that a disk was lost, and `restore` refilled the disk before the operator noticed the loss.
  *
  * The result is Infinity unless the replica is as good as a new copy, which requires both of these:
- * - There are enough other witnesses for a safe copy.
+ * - There are enough other witnesses for a safe copy, or one of them is the survivor that a rescue copies.
  * - The replica's WAL and term are at least as advanced as those of the witnesses.
  *
  * If both hold, the result is what remains of a grace period. During that period the safekeeper must report the replica at every read, with
@@ -126,7 +127,7 @@ export function probationMs(
   const [best] = possibleDonors(witnesses);
   const isLevel =
     best !== undefined &&
-    hasWitnessBound(members, witnesses) &&
+    (hasWitnessBound(members, witnesses) || isRescued(input, replicas)) &&
     compareLogEnds(status, best.status) >= 0 &&
     status.term >= maxTerm(before.term, highestTerm(replicas));
   if (!isLevel) return Infinity;
