@@ -176,7 +176,7 @@ function whatIsUnknown(entry: RescueEntry) {
       survivor !== undefined &&
       pageserverLsn !== undefined &&
       remoteLsn === undefined &&
-      "whether remote storage has more of the survivor's last segment",
+      "whether remote storage has more of the survivor's last segment: the rescue does not read that file; to keep it, copy it before new WAL overwrites it",
     mayLack &&
       (survivor !== undefined || readsPartialSegments !== true) &&
       `whether uploaded partial segments have more WAL: see ${MENTIONS.inspectRemoteStorage}`,
