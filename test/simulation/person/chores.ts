@@ -57,6 +57,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     words: /Stop it, and keep it from starting again/,
     ...forEach((world, each) => world.deletePod(each)),
   },
+  'installs the operator with its webhook': {
+    words: /Install the operator from deploy\/ or the chart/,
+    applies: ({ rival }) => rival.isRunning,
+    perform: ({ rival, operator }) => (rival.kill(), operator.start()),
+  },
   'adds the safekeeper again': {
     words: /[Aa]dd (it again|(it|that safekeeper) to the cluster)/,
     applies: ({ unlisted }, { safekeepers }) => safekeepers.some(({ id }) => unlisted.has(id)),
