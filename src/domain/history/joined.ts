@@ -23,7 +23,7 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
   const forks = [
     ...(baseline === undefined ? [] : storedForksOf(baseline, log)),
     relation?.kind === 'Other' ? relation.sharedLsn : undefined,
-    unseenForkOf(baseline, log, ingested),
+    ...unseenForksOf(baseline, log, ingested),
     ...electionsInConflict(baseline, log),
     baseline === undefined || ingested.shortfall === undefined ? undefined : uncheckedTwinOf(baseline, log),
   ];
@@ -40,9 +40,19 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
  * 0/400. That is only a suspicion: the same compute may instead have written the original WAL, while the operator was not watching.
  */
 export function unseenForkOf(baseline: Baseline | undefined, log: Log, ingested?: Ingested): Lsn | undefined {
+  return unseenForksOf(baseline, log, ingested)[0];
+}
+
+/**
+ * Like {@link unseenForkOf}, but also with the later terms that fit its description. The operator may have missed several elections: an
+ * ordinary one, and then the one on outdated replicas. A search at the ordinary election would find only WAL that both histories share.
+ * Besides the first LSN, only the latest few are returned, because each costs a search.
+ */
+function unseenForksOf(baseline: Baseline | undefined, log: Log, ingested?: Ingested): Lsn[] {
   const reachedLsn = maxLsn(ingested?.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
   const lastTerm = baseline?.term ?? log.lastLogTerm - 1n;
-  return log.termHistory?.find(({ term, lsn }) => term > lastTerm && lsn < reachedLsn)?.lsn;
+  const all = (log.termHistory ?? []).flatMap(({ term, lsn }) => (term > lastTerm && lsn < reachedLsn ? lsn : []));
+  return all.filter((_lsn, at) => at === 0 || at >= all.length - SEARCHED_ELECTIONS_MAX);
 }
 
 /**

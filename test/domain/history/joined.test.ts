@@ -16,6 +16,17 @@ test('a join is looked for only where the pageserver may have had more of anothe
   expect(possibleJoinsOf(known, logOf(900, [1, 100], [2, 300]), at(900n))).toEqual([300n]);
 });
 
+test('a join is looked for at the first election that the operator has missed, and at the last four', () => {
+  const joinsOf = (...starts: number[]) =>
+    possibleJoinsOf(
+      known,
+      logOf(900, [1, 100], ...starts.map((lsn, count): [number, number] => [count + 2, lsn])),
+      at(900n, { shortfall: { lsn: 700n } }),
+    );
+  expect(joinsOf(500, 600, 700)).toEqual([500n, 600n]);
+  expect(joinsOf(500, 520, 540, 560, 580, 600)).toEqual([500n, 540n, 560n, 580n, 600n]);
+});
+
 test('a fingerprint that cannot be read after a loss proves nothing, so a join is looked for in its term', () => {
   const fingerprint = { fromLsn: 400n, lsn: 500n, digest: 7n, readAtMs: 0 };
   const baseline = baselineOf(written(500, [1, 100], [2, 300]), { fingerprint });
