@@ -86,10 +86,14 @@ function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Bas
   // If the lost commits lay after the baseline's end, `replacedSpan` begins before the LSN at which the histories diverge. So take the
   // start of the log's first term that begins at or after `replacedLsn`.
   const electedLsn = termHistory.find(({ lsn }) => replacedLsn !== undefined && lsn >= replacedLsn)?.lsn;
+  // That term may also stem from an ordinary election that the operator has missed. So take the next few terms after the old baseline's
+  // end too.
+  const unseenFromLsn = replacedSpan?.untilLsn ?? replacedLsn;
+  const unseen = termHistory.flatMap(({ lsn }) => (unseenFromLsn !== undefined && lsn >= unseenFromLsn ? lsn : []));
   // `joinedLsn` is either the LSN at which the histories diverge, or the end of a later commit of the old history. To cover the second
   // case, also take the start of the log's last term before `joinedLsn`.
   const beforeJoinLsn = termHistory.findLast(({ lsn }) => joinedLsn !== undefined && lsn < joinedLsn)?.lsn;
-  return [electedLsn ?? replacedLsn, beforeJoinLsn, joinedLsn];
+  return [electedLsn ?? replacedLsn, ...unseen.slice(0, SEARCHED_ELECTIONS_MAX), beforeJoinLsn, joinedLsn];
 }
 
 /**

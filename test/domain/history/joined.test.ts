@@ -42,8 +42,10 @@ test('a known join is checked where it is, also after the baseline has switched 
   const log = logOf(900, [1, 100], [2, 400], [3, 500]);
   const replacedSpan = { fromLsn: 300n, untilLsn: 500n, untilMs: 0 };
   const baseline = { ...baselineOf({ kind: 'Status', status: log }), replacedBytes: 200n, replacedSpan };
-  expect(possibleJoinsOf(baseline, log, at(900n))).toEqual([400n]);
-  expect(possibleJoinsOf({ ...baseline, joinedLsn: 700n }, log, at(900n))).toEqual([400n, 500n, 700n]);
+  expect(possibleJoinsOf(baseline, log, at(900n))).toEqual([400n, 500n]);
+  const later = { ...baseline, replacedSpan: { ...replacedSpan, untilLsn: 600n } };
+  expect(possibleJoinsOf(later, log, at(900n))).toEqual([400n]);
+  expect(possibleJoinsOf({ ...later, joinedLsn: 700n }, log, at(900n))).toEqual([400n, 500n, 700n]);
 });
 
 test('a replica that begins after the join says nothing about it', () => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { rescueOf } from '../checks/truth.ts';
+import { hour } from '../hour.ts';
 import { scenario } from '../play.ts';
 import type { World } from '../world.ts';
 
@@ -65,3 +66,31 @@ test('a join is forgotten with its object once the pageserver no longer has the 
     await world.pass(60);
     expect([resources.objectOf(timeline), resources.status.timelines.total]).toEqual([undefined, 0]);
   }));
+
+test.each(['keeps running', 'restarts'])(
+  'a join is found after an ordinary election that the operator has missed, if the pageserver %s',
+  (what) =>
+    hour({ timelines: 1, gossips: false }, async (it) => {
+      const { world, pageserver } = it;
+      const [timeline] = it.timelines;
+      await it.stopComputes();
+      await world.pass(150);
+      world.operator.kill();
+      await it.restartComputes(10);
+      world.backUp();
+      await world.pass(10);
+      await it.stopComputes();
+      pageserver.upload();
+      it.strike([1, 2, 3], 'Snapshot');
+      world.operator.start();
+      await world.pass(150);
+      if (what === 'restarts') pageserver.crash();
+      await world.pass(75);
+      pageserver.commonBoundaries.set(timeline, pageserver.of(timeline).memory);
+      await it.restartComputes(30);
+      await it.stopComputes();
+      await world.pass(100);
+      expect(pageserver.joinOf(timeline)).toBeDefined();
+      expect(it.entryOf(timeline)).toMatchObject({ refusal: 'HistoriesJoined' });
+    }),
+);
