@@ -79,11 +79,12 @@ export class Reports {
     if (knowledge.watched('protected in vain', isOverrated) > PROOF_S)
       yield { kind: '"Protected" is untrue', detail: JSON.stringify(world.protection?.obstacles) };
 
+    const isBranchReported = resources.status.state === 'BranchWaitsForWal' && hasStarvedBranch(world);
     const isCalm =
       knowledge.watched(
         'calm',
         neon.liveTimelines.every((each) => isHealthy(world, each) && !dependsOnPageserver(world, each)) &&
-          !hasStarvedBranch(world),
+          !isBranchReported,
       ) > ROUND_S;
     const isStuck = neon.pageserver?.takesNoWal === true && resources.condition('PageserverStuck') === 'True';
     if (isCalm && !isStuck && this.wasRightlySafe && resources.condition('Ready') === 'False' && !hasLeftovers(world)) {
