@@ -10,7 +10,7 @@ export type RecordGroup = z.output<typeof groupSchema>;
 type MemberFactsEntry = z.output<typeof memberFactsSchema>;
 export type LossEntry = z.output<typeof lossSchema>;
 
-export const FINGERPRINT_LENGTH = 8;
+export const NAME_HASH_LENGTH = 8;
 
 const ids = (description: string) =>
   atomicList(safekeeperId(), bounds.safekeeperCountMax).describe(description).optional();
@@ -64,7 +64,7 @@ const groupSchema = memberFactsSchema.extend({
     .optional(),
   timelines: z
     .string()
-    .max(bounds.recordCountMax * FINGERPRINT_LENGTH)
+    .max(bounds.recordCountMax * NAME_HASH_LENGTH)
     .describe(
       'The timelines of this group, as one string. Each timeline is written as the first 8 characters of the SHA-256 of ' +
         'tenant/timeline, in base64url.',

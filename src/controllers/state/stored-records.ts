@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { bounds } from '../../api/bounds.ts';
 import {
-  FINGERPRINT_LENGTH,
+  NAME_HASH_LENGTH,
   memberFactsEntry,
   parseIds,
   parseMemberFacts,
@@ -37,9 +37,9 @@ const DERIVABLE_COUNT_MAX = 1_000;
  * Stores the facts of timelines that have no SafekeeperTimeline, in the field `status.records` of their cluster. The ledger has these facts
  * too, but is written with a delay. The cluster's status is written at once, but has room for only some of the facts.
  *
- * To save space, most timelines are stored only under a hash of `tenant/timeline`. This file calls that hash a *fingerprint*, although it
- * is not a digest of WAL. After a restart, the operator does not know which timeline a hash belongs to. So whenever the `TimelineTable`
- * gets a new timeline, the table looks for an entry with that timeline's hash, and takes it over (it *claims* the entry).
+ * To save space, most timelines are stored only under a hash of `tenant/timeline`. After a restart, the operator does not know which
+ * timeline a hash belongs to. So whenever the `TimelineTable` gets a new timeline, the table looks for an entry with that timeline's hash,
+ * and takes it over (it *claims* the entry).
  */
 export class StoredRecords {
   /** The timelines that the previous operator process stored by name, as `tenant/timeline`. */
@@ -57,8 +57,8 @@ export class StoredRecords {
     const { groups = [], positions = [] } = records ?? {};
     for (const group of groups) {
       const facts = { memberFacts: parseMemberFacts(group), losses: parseLosses(group.lost ?? [], clock) };
-      for (let at = 0; at < group.timelines.length; at += FINGERPRINT_LENGTH)
-        this.unclaimed.set(group.timelines.slice(at, at + FINGERPRINT_LENGTH), facts);
+      for (let at = 0; at < group.timelines.length; at += NAME_HASH_LENGTH)
+        this.unclaimed.set(group.timelines.slice(at, at + NAME_HASH_LENGTH), facts);
     }
     // Also read `baselines`, the only field that earlier releases stored. That list may name timelines that were
     // deleted long ago.
@@ -82,14 +82,14 @@ export class StoredRecords {
   }
 
   isUnclaimed(key: string): boolean {
-    return this.unclaimed.size > 0 && this.unclaimed.has(fingerprint(key));
+    return this.unclaimed.size > 0 && this.unclaimed.has(hashOfName(key));
   }
 
   /** Returns what the cluster's status had stored about the timeline, and removes that entry from this object. */
   claim(key: string): Partial<Facts> {
-    const print = this.unclaimed.size === 0 ? '' : fingerprint(key);
-    const [grouped, positions] = [this.unclaimed.get(print), this.positions.get(key)];
-    this.unclaimed.delete(print);
+    const nameHash = this.unclaimed.size === 0 ? '' : hashOfName(key);
+    const [grouped, positions] = [this.unclaimed.get(nameHash), this.positions.get(key)];
+    this.unclaimed.delete(nameHash);
     this.positions.delete(key);
     return { ...grouped, ...(positions === undefined ? {} : { positions }) };
   }
@@ -130,10 +130,10 @@ export class StoredRecords {
       (id) => ![...allMemberFacts.keys()].some(({ members, holders }) => members.includes(id) || holders.includes(id)),
     );
     if (hasOthers) groups.add({ memberFacts: { ...NO_MEMBER_FACTS, holders: this.holders }, losses: NO_LOSSES });
-    const store = (record: TimelineRecord) => !groups.isFull && groups.add(record, fingerprint(record.name.key));
+    const store = (record: TimelineRecord) => !groups.isFull && groups.add(record, hashOfName(record.name.key));
     const first = [...troubled, ...needed];
     for (const record of first) store(record);
-    for (const [print, facts] of this.unclaimed) groups.add(facts, print);
+    for (const [nameHash, facts] of this.unclaimed) groups.add(facts, nameHash);
     const rest = derivable.slice(0, DERIVABLE_COUNT_MAX).filter(store);
     const sample = [...first, ...rest]
       .filter(({ memberFacts }) => memberFacts.deletedOn.length === 0)
@@ -168,15 +168,15 @@ class Groups {
   }
 
   /** Adds a timeline, and returns whether there was room for it. */
-  add({ memberFacts, losses }: Grouped, print?: string): boolean {
+  add({ memberFacts, losses }: Grouped, nameHash?: string): boolean {
     const [keys, lost] = [this.keysOf(memberFacts), lossesKey(losses)];
     const key = keys.get(lost) ?? JSON.stringify(groupEntry(memberFacts, losses));
     keys.set(lost, key);
-    const prints = this.byFacts.get(key) ?? (this.byFacts.size < bounds.recordGroupCountMax ? [] : undefined);
-    if (prints === undefined || this.isFull) return false;
-    this.byFacts.set(key, prints);
-    if (print === undefined) return true;
-    prints.push(print);
+    const nameHashes = this.byFacts.get(key) ?? (this.byFacts.size < bounds.recordGroupCountMax ? [] : undefined);
+    if (nameHashes === undefined || this.isFull) return false;
+    this.byFacts.set(key, nameHashes);
+    if (nameHash === undefined) return true;
+    nameHashes.push(nameHash);
     this.count++;
     return true;
   }
@@ -184,9 +184,9 @@ class Groups {
   /** The entries, sorted so that every operator writes them in the same order. */
   entries(): RecordGroup[] {
     const sorted = [...this.byFacts].sort(([a], [b]) => (a < b ? -1 : 1));
-    return sorted.map(([facts, prints]) => ({
+    return sorted.map(([facts, nameHashes]) => ({
       ...(JSON.parse(facts) as RecordGroup),
-      timelines: prints.sort().join(''),
+      timelines: nameHashes.sort().join(''),
     }));
   }
 }
@@ -205,8 +205,8 @@ function isDerivable(
 }
 
 /** A 48-bit hash of `tenant/timeline`. Among 20,000 timelines, the chance that a given timeline shares its hash is one in 14 billion. */
-function fingerprint(key: string): string {
-  return hash('sha256', key, 'base64url').slice(0, FINGERPRINT_LENGTH);
+function hashOfName(key: string): string {
+  return hash('sha256', key, 'base64url').slice(0, NAME_HASH_LENGTH);
 }
 
 function groupEntry(memberFacts: MemberFacts, losses: Losses): Omit<RecordGroup, 'timelines'> {
