@@ -93,12 +93,13 @@ async function rescueWithoutRemoteWal(site: Site) {
   const kubernetes = site.kubernetes!;
   if (site.mode === 'Protected') await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
   await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
-  const plan = await untilPlanned(site, site.main);
+  await untilPlanned(site, site.main);
   await kubernetes.command('rescue', '--yes');
+  // The first plan may have the pageserver's position from before its crash, so only the result is checked.
   const { rescue } = (await kubernetes.timelineObject(site.main.timeline)).status;
-  const isLeftAlone = rescue.unusedRemoteLsn !== undefined && parseLsn(rescue.lsn)! <= parseLsn(plan.pageserverLsn)!;
+  const isLeftAlone = rescue.unusedRemoteLsn !== undefined && parseLsn(rescue.lsn)! <= parseLsn(rescue.pageserverLsn)!;
   site.check(isLeftAlone, `the result is ${JSON.stringify(rescue)}`);
-  return plan;
+  return rescue;
 }
 
 /** The operator sees a second history. A crash takes the pageserver back to the fork, where both histories continue its WAL. */
@@ -112,8 +113,8 @@ async function leaveSegmentAfterFork(site: Site): Promise<void> {
   await Promise.all([main.kill(), neon.killPageserver()]);
   await Promise.all(IDS.map((id) => site.safekeeper(id).replaceDisk()));
   await neon.startPageserver();
-  const plan = await rescueWithoutRemoteWal(site);
-  site.check(parseLsn(plan.committedLsn)! > parseLsn(plan.pageserverLsn)!, 'the operator has seen no later commit');
+  const rescue = await rescueWithoutRemoteWal(site);
+  site.check(parseLsn(rescue.committedLsn)! > parseLsn(rescue.pageserverLsn)!, 'the operator has seen no later commit');
 }
 
 /** The pageserver takes a second history, up to a position at which a record of the first begins. Only the bytes tell them apart. */
