@@ -120,6 +120,19 @@ test.each([
   expect(timelines[0].command).toMatch(command);
 });
 
+test('the command waits for a pageserver that is still starting', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  const { pageserver, time } = cluster.world;
+  pageserver!.isDown = true;
+  await cluster.loseDisks(1, 2, 3);
+  await cluster.pass(60);
+  expect(objectsOf(cluster).map(({ status }) => status?.rescue?.refusal)).toContain('PageserverUnreachable');
+  const backAtMs = time.nowMs + 5_000;
+  time.every(500, () => void (pageserver!.isDown = time.nowMs < backAtMs));
+  expect(resultsOf(await rescue(cluster, '--dry-run'))).toEqual(['Ready', 'Ready', 'Ready']);
+});
+
 test('a cluster without objects is told how to get them', async () => {
   await using hour = await beforeWorstHour({ protection: { injectRestore: true }, inventory: { timelines: 'None' } });
   await hour.cluster.loseDisks(1, 2, 3);

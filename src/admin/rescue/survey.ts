@@ -188,8 +188,13 @@ export async function listTimelines(
   return found;
 }
 
+/**
+ * A plan that is refused because the pageserver does not respond counts as missing. A pageserver often restarts in the same incident as the
+ * safekeepers, and needs some seconds to load its tenants.
+ */
 function hasPlan({ status }: SafekeeperTimeline): boolean {
-  return status?.rescue !== undefined && !['Done', 'Abandoned', 'Retired'].includes(status.rescue.phase);
+  const { phase = 'Done', refusal } = status?.rescue ?? {};
+  return !['Done', 'Abandoned', 'Retired'].includes(phase) && refusal !== 'PageserverUnreachable';
 }
 
 function isInTrouble(timeline: SafekeeperTimeline): boolean {

@@ -110,7 +110,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: namePageserver(hasController),
   }),
   PageserverUnreachable: ({ problem = 'it does not respond' }) => ({
-    problem: `The pageserver's position is unknown: ${problem}. Do not restart a pageserver that runs.`,
+    problem: `The pageserver's position is unknown: ${problem}. The operator plans the rescue once the pageserver responds. Start the pageserver if it is down, but do not restart one that runs.`,
     action: { kind: 'ShowSetting', field: 'pageservers' },
   }),
   NotOnPageserver: ({ unarchive }) => ({
