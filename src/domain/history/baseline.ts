@@ -1,6 +1,6 @@
 import { lastUpTo } from '../fingerprint.ts';
 import type { SafekeeperId } from '../ids.ts';
-import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { type Generation, INVALID_GENERATION, USUAL_MEMBER_COUNT } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import type { Term, TermLsn } from '../term.ts';
@@ -164,9 +164,16 @@ export function followPageserver(
   // WAL of the new history (`next`) ends at 0/300. The WAL from 0/300 to 0/500 is then counted as well, except for the part that the
   // pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
-  const replacedBytes =
-    (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
-  return { ...baselineFrom(next, known.readAtMs), generation: known.generation, rescue: known.rescue, replacedBytes };
+  const forkLsn = maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
+  const span = forkLsn < known.startLsn ? known.replacedSpan : replacedSpanOf(known, forkLsn);
+  return {
+    ...baselineFrom(next, known.readAtMs),
+    generation: known.generation,
+    rescue: known.rescue,
+    replacedBytes: (known.replacedBytes ?? contested) + maxLsn(known.endLsn, known.owedLsn ?? INVALID_LSN) - forkLsn,
+    // A third history may diverge earlier than the second did.
+    replacedSpan: span === undefined ? undefined : { ...span, fromLsn: minLsn(span.fromLsn, forkLsn) },
+  };
 }
 
 /**
@@ -289,19 +296,13 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, gi
 }
 
 /**
- * Updates `replacedSpan`, the range of commits that are lost or in doubt. Once set, the range does not change until a person has decided
- * which history goes on.
+ * The value of `replacedSpan` when the commits of `known` after `fromLsn` turn out to be lost or in doubt. Whoever notes the loss passes
+ * that LSN, because it cannot be derived from `replacedBytes`, which may also count commits after the baseline's end. If an earlier loss
+ * still awaits a person's decision, its span stays.
  */
-export function withReplacedSpan(before: Baseline | undefined, next: Baseline): Baseline {
-  if (next.replacedBytes === undefined && next.conflict === undefined)
-    return next.replacedSpan === undefined ? next : { ...next, replacedSpan: undefined };
-  if (before === undefined) return next;
-  if ((before.replacedBytes ?? before.conflict) !== undefined) return { ...next, replacedSpan: before.replacedSpan };
-  const endLsn = maxLsn(before.endLsn, before.owedLsn ?? INVALID_LSN);
-  const { replacedBytes } = next;
-  if (replacedBytes !== undefined && replacedBytes > endLsn - before.startLsn) return next;
-  const fromLsn = replacedBytes === undefined ? next.endLsn : lsn(endLsn - replacedBytes);
-  return { ...next, replacedSpan: { fromLsn, untilLsn: before.endLsn, untilMs: lastCommitSeenMs(before) } };
+export function replacedSpanOf(known: Baseline, fromLsn: Lsn): ReplacedSpan | undefined {
+  if ((known.replacedBytes ?? known.conflict) !== undefined) return known.replacedSpan;
+  return { fromLsn, untilLsn: known.endLsn, untilMs: lastCommitSeenMs(known) };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { continuityOf } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
-import { type Baseline, baselineFrom } from './baseline.ts';
+import { type Baseline, baselineFrom, replacedSpanOf } from './baseline.ts';
 import { type Log, relate } from './history.ts';
 import type { Ingested } from './ingested.ts';
 
@@ -124,7 +124,8 @@ export function withJoin(
     // noted. The commits stay lost even if a crash of the pageserver undoes the join.
     const isNews = (known.replacedBytes ?? known.conflict) === undefined && join.lsn > join.forkLsn;
     const replacedBytes = maxLsn(join.lsn, known.owedLsn ?? INVALID_LSN) - join.forkLsn;
-    return withJoinedLsn(isNews ? { ...known, replacedBytes } : known, join.lsn);
+    const replacedSpan = replacedSpanOf(known, join.forkLsn);
+    return withJoinedLsn(isNews ? { ...known, replacedBytes, replacedSpan } : known, join.lsn);
   }
   const hasGoneBack = ingested !== undefined && ingested.highestLsn <= (before?.joinedLsn ?? INVALID_LSN);
   const isUndone = hasGoneBack || (ingested?.isSharded === false && isRefuted(before?.joinedLsn));

@@ -4,7 +4,7 @@ import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term, termAbove } from '../term.ts';
-import { type Baseline, baselineFrom, lostBeforeConflict } from '../history/baseline.ts';
+import { type Baseline, baselineFrom, lostBeforeConflict, replacedSpanOf } from '../history/baseline.ts';
 import {
   beginsEarlier,
   beginsLater,
@@ -59,7 +59,7 @@ export function findConflict(
     if (fork === undefined || isDecided(known, fork, isExposed)) continue;
     const isOnlyHollow = isReplaced || (isExposed && fork.other.term > fork.own.term && !mayRepair);
     if (isOnlyHollow && !isFollowed(log, fork, ingested)) continue;
-    return cutBack({ ...(known ?? baselineFrom(log, 0)), readAtMs: wallTimeMs }, fork, [log, ...logs]);
+    return { ...cutBack(known ?? baselineFrom(log, 0), fork, [log, ...logs]), readAtMs: wallTimeMs };
   }
   return conflictWithPageserver(known, logs, ingested, wallTimeMs);
 }
@@ -79,7 +79,7 @@ function conflictWithPageserver(
     const fork =
       (ingested.withinRecordLsn === undefined ? undefined : possibleFork(known, log, ingested.withinRecordLsn)) ??
       forkAtCommit(known, log, ingested.lowestLsn);
-    if (fork !== undefined) return cutBack({ ...known, readAtMs }, fork, [log, ...logs]);
+    if (fork !== undefined) return { ...cutBack(known, fork, [log, ...logs]), readAtMs };
   }
   return undefined;
 }
@@ -186,6 +186,7 @@ function cutBack(
     terms,
     fingerprint: fingerprint ?? lastUpTo(endLsn, [known.fingerprint]),
     replacedBytes: undefined,
+    replacedSpan: replacedSpanOf(known, endLsn),
     conflict: own.term < other.term ? [own, other] : [other, own],
   };
 }
@@ -318,11 +319,11 @@ function sidesOf({ conflict = [], endLsn: forkLsn, fingerprint }: Baseline, logs
 }
 
 function keep(known: Baseline, log: Log, sides: readonly Side[]): Baseline {
-  const { endLsn, readAtMs, generation, rescue } = known;
+  const { endLsn, readAtMs, generation, rescue, replacedSpan } = known;
   const earlier = lostBeforeConflict(
     known,
     sides.map((side) => side.endLsn),
   );
   const replacedBytes = sides.reduce((sum, side) => (side.log === log ? sum : sum + side.endLsn - endLsn), earlier);
-  return { ...baselineFrom(log, readAtMs), generation, rescue, replacedBytes };
+  return { ...baselineFrom(log, readAtMs), generation, rescue, replacedBytes, replacedSpan };
 }

@@ -5,7 +5,7 @@ import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
-import { type Baseline, baselineFrom } from '../history/baseline.ts';
+import { type Baseline, baselineFrom, replacedSpanOf } from '../history/baseline.ts';
 import { relate } from '../history/history.ts';
 import { unseenForkOf } from '../history/joined.ts';
 import type { Replica } from './replica-state.ts';
@@ -94,8 +94,9 @@ export function withForgottenCommits(
     if (known !== undefined && relate(known, status).kind !== 'Extension') continue;
     const oldTerm = termBeforeLoss(known, status) ?? lastTerm;
     const elected = status.termHistory?.find(({ term, lsn }) => term > oldTerm && lsn < status.flushLsn);
-    if (elected !== undefined && elected.lsn < owedLsn)
-      return { ...(known ?? baselineFrom(status, 0)), replacedBytes: owedLsn - elected.lsn };
+    if (elected === undefined || elected.lsn >= owedLsn) continue;
+    const replacedSpan = known === undefined ? undefined : replacedSpanOf(known, elected.lsn);
+    return { ...(known ?? baselineFrom(status, 0)), replacedBytes: owedLsn - elected.lsn, replacedSpan };
   }
   return known;
 }

@@ -1,5 +1,5 @@
 import { withAllMembers } from './by-baseline.ts';
-import { acceptLog, type Baseline, withReplacedEnd, withReplacedSpan } from '../history/baseline.ts';
+import { acceptLog, type Baseline, withReplacedEnd } from '../history/baseline.ts';
 import { withOwedLsn } from './forgotten-commits.ts';
 import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from '../history/history.ts';
 import { withAgreedShards } from '../history/shards.ts';
@@ -196,7 +196,7 @@ export function learnPositions(
   const read = planned.baseline === undefined ? undefined : withOwedLsn(planned.baseline, replicas, planned.owedLsn);
   const next = kept === undefined ? read : acceptLog(planned.baseline, kept, wallTimeMs);
   const withPast = (latest: Baseline) => {
-    const replaced = withReplacedSpan(before.baseline, withReplacedEnd(before.baseline, latest, givenUpLsn));
+    const replaced = withReplacedEnd(before.baseline, latest, givenUpLsn);
     return withAgreedShards(before.baseline, replaced, plan.kind === 'Settled' ? ingested : undefined);
   };
   const baseline = next === undefined ? undefined : withPast(next);

@@ -105,6 +105,7 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
   if (replacedBytes === undefined) return undefined;
   if (startLsn > before.startLsn && before.startLsn !== INVALID_LSN) return startLsn;
   if (replacedBytes === before.replacedBytes) return undefined;
+  if (before.replacedSpan === undefined && after.replacedSpan !== undefined) return after.replacedSpan.fromLsn;
   return maxLsn(INVALID_LSN, (before.endLsn - replacedBytes + (before.replacedBytes ?? 0n)) as Lsn);
 }
 

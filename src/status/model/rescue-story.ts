@@ -78,9 +78,7 @@ function whenLost({ times = {}, walReplacedBytes }: RescueEntry, nowMs: number):
   const [after, until, seen] = [times.lostAfter, times.lostUntil, times.lastSeen].map((each) =>
     each === undefined ? undefined : clockOf(each, nowMs),
   );
-  // The pageserver's last commit is newer than the lost ones if a compute has since started on outdated replicas.
-  const isReversed = Date.parse(times.lostAfter ?? '') > Date.parse(times.lostUntil ?? '');
-  if (after !== undefined && until !== undefined && !isReversed) return `, written between ${after} and ${until}`;
+  if (after !== undefined && until !== undefined) return `, written between ${after} and ${until}`;
   if (until !== undefined) return `, written before ${until}`;
   if (after !== undefined) return `, written after ${after}`;
   return seen === undefined || (walReplacedBytes ?? 0) > 0 ? '' : `, last seen at about ${seen}`;

@@ -1,8 +1,10 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { withAllMembers } from '../../../src/domain/replicas/by-baseline.ts';
-import { withFurtherMembers } from '../../../src/domain/history/baseline.ts';
+import { followPageserver, withFurtherMembers } from '../../../src/domain/history/baseline.ts';
 import { lsn } from '../../../src/domain/lsn.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
+import { withForgottenCommits } from '../../../src/domain/replicas/forgotten-commits.ts';
+import { replacedFrom } from '../../../src/domain/rescue/branch-facts.ts';
 import { learnPositions } from '../../../src/domain/replicas/timeline-facts.ts';
 import type { Witness } from '../../../src/domain/replicas/replica-state.ts';
 import {
@@ -254,4 +256,33 @@ test.each([
 ])('the WAL that a relay claims is no known commit, even with %s', (_, known) => {
   const relay = changed(written(5_000, [0, 1_000]), { timelineStartLsn: 1_000n });
   expect(planRecovery({ ...planInput({ 1: relay, 2: LOST, 3: LOST }), baseline: known }).baseline).toEqual(known);
+});
+
+describe('the span of replaced commits begins where the histories diverge', () => {
+  const old = baselineOf(written(300, [1, 100]), { readAtMs: 5_000 });
+  const follow = (known, answer) =>
+    followPageserver(known, [answer.status], position(answer.status.flushLsn, { shortfall: { lsn: 150n } }));
+
+  test('if only the pageserver had shown the last of them, which count as lost too', () => {
+    expect(follow({ ...old, owedLsn: 450n }, written(900, [1, 100], [2, 200]))).toMatchObject({
+      replacedBytes: 250n,
+      replacedSpan: { fromLsn: 200n, untilLsn: 300n, untilMs: 5_000 },
+    });
+  });
+
+  test('if a third history diverges earlier than the second', () => {
+    const second = follow(old, written(900, [1, 100], [2, 200]));
+    expect(follow(second, written(1_000, [1, 100], [3, 160]))).toMatchObject({
+      replacedBytes: 840n,
+      replacedSpan: { fromLsn: 160n, untilLsn: 300n },
+    });
+  });
+
+  test('if they all lay after the baseline', () => {
+    const recorded = new Map([[id(1), { isHollow: true, flushLsn: 300n, commitLsn: 450n, lastLogTerm: 1n }]]);
+    const { observation } = planInput({ 1: written(900, [1, 100], [2, 300]) });
+    const after = withForgottenCommits(old, { observation, recorded, ingested: position(900n) })!;
+    expect(after).toMatchObject({ replacedBytes: 150n, replacedSpan: { fromLsn: 300n } });
+    expect(replacedFrom(old, after)).toBe(300n);
+  });
 });

@@ -25,8 +25,8 @@ test.each([
 ])('a plan counts replaced commits once if they %s', (_name, fromLsn, untilLsn, replacedBytes) => {
   const [old, next] = [written(1_000, [2, 100]), written(2_000, [2, 100], [3, 500])];
   const logs = [old, next].map(logOf);
-  const known = { ...baselineOf(next), replacedSpan: { fromLsn, untilLsn, untilMs: 0 } };
-  const conflict = findConflict(known, logs, true, { wallTimeMs: 0 });
+  const replacedSpan = { fromLsn, untilLsn, untilMs: 0 };
+  const conflict = { ...findConflict(baselineOf(next), logs, true, { wallTimeMs: 0 })!, replacedSpan };
   expect(proposeHistory(conflict, logs, position(2_000n))).toMatchObject({ endLsn: 2_000n, replacedBytes });
 });
 

@@ -1,6 +1,6 @@
 import type { RescueEntry } from '../../../src/api/rescue.ts';
 import { storyOf } from '../../../src/status/model/rescue-story.ts';
-import { commonLength, type Log, prefixOf } from '../neon/log.ts';
+import { authorAt, commonLength, type Log, prefixOf } from '../neon/log.ts';
 import { Postgres } from '../neon/postgres.ts';
 import { committedOf, setAsideOf } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -45,6 +45,20 @@ export function* checkPlan(
     yield { kind: 'a plan understates a known loss', detail };
   if (parsePosition(plan.committedLsn) > Math.max(timeline.furthestCommit, stated))
     yield { kind: 'a plan counts commits that never were', detail };
+  if (Date.parse(plan.times?.lostAfter ?? '') > firstReplacedMs(world, timeline, known))
+    yield { kind: 'a plan dates a known loss too late', detail };
+}
+
+/** The time of the first commit in these logs in whose place the pageserver has another one. */
+function firstReplacedMs({ pageserver }: World, timeline: Timeline, logs: readonly Log[]): number {
+  const { authors, memory } = pageserver!.of(timeline);
+  const timesMs = logs.map((log) => {
+    const isReplaced = (author: object | undefined, at: number) =>
+      author !== undefined && at > 1 && at <= Math.min(log.end, memory) && author !== (authorAt(log, at) ?? author);
+    const first = authors.findIndex(isReplaced);
+    return (first < 0 ? undefined : pageserver!.commitTimeMs(log, first)) ?? Infinity;
+  });
+  return Math.min(...timesMs);
 }
 
 /** A plan must not refuse a compute if the pageserver has that compute's last commit on each replica that is left. */

@@ -300,6 +300,11 @@ export class Pageserver {
     };
   }
 
+  /** The wall time in the commit that ends at this position of the log, if a client has been told of that commit. */
+  commitTimeMs(log: Log, position: number): number | undefined {
+    return this.commitTimesMs.get(authorAt(log, position)!)?.[position];
+  }
+
   /** The microseconds differ by author and position. */
   commitTimeUs(author: object, position: number): bigint {
     const timesMs = this.commitTimesMs.get(author) ?? [];

@@ -120,9 +120,9 @@ test('a plan without any known commit warns that it may leave WAL in remote stor
   expect(told({})['Unknown']).not.toContain('cannot use');
 });
 
-test('a loss is not said to lie between two times that are in the wrong order', () => {
-  const when = (lostAfter: string) =>
+test('a loss is dated by the times that are known', () => {
+  const when = (lostAfter?: string) =>
     describePosition({ ...PLAN, walLostBytes: 1, times: { lostAfter, lostUntil: at('02:20:00') } }, NOW_MS);
   expect(when(at('02:10:00'))).toMatch(/written between 02:10:00 UTC and 02:20:00 UTC$/);
-  expect(when(at('02:25:00'))).toMatch(/written before 02:20:00 UTC$/);
+  expect(when()).toMatch(/written before 02:20:00 UTC$/);
 });

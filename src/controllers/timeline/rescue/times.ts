@@ -1,6 +1,6 @@
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { limits } from '../../../base/limits.ts';
-import { lastCommitSeenMs, type ReplacedSpan, withReplacedSpan } from '../../../domain/history/baseline.ts';
+import { type Baseline, lastCommitSeenMs, type ReplacedSpan } from '../../../domain/history/baseline.ts';
 import { formatLsn, type Lsn, minLsn } from '../../../domain/lsn.ts';
 import { lostBytesOf, type RescueInput, type RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
 import type { Observed } from '../steps.ts';
@@ -12,7 +12,7 @@ import type { Observed } from '../steps.ts';
  * as the plan's id and LSN stay the same, unless they are incomplete.
  */
 export async function findTimes(
-  { cluster, timeline, status, record }: Observed,
+  { cluster, timeline, status }: Observed,
   input: RescueInput,
   plan: RescuePlan,
   signal: AbortSignal,
@@ -37,20 +37,35 @@ export async function findTimes(
     pageserverStarted: format(kept?.startedMs),
   };
   if (lostBytesOf(plan) === 0n || baseline === undefined) return times;
-  if (losesLastCommits(plan)) {
-    const lostUntil = plan.committedLsn <= baseline.endLsn ? format(lastCommitSeenMs(baseline)) : undefined;
-    return { ...times, lostAfter: times.lastKept, lostUntil };
-  }
-  const span = withReplacedSpan(record.positions.baseline, baseline).replacedSpan;
+  if (losesLastCommits(plan)) return { ...times, ...timesOfLastCommits(plan, baseline, kept?.lastCommitMs) };
+  const span = baseline.replacedSpan;
   if (span === undefined) return times;
   // Ask the pageserver for the time of the last commit before the replaced WAL. Both histories are the same up to there, so it does not
   // matter which of them the pageserver has.
   const shared = await read(span.fromLsn, limits.fingerprintTimeoutMs);
   return {
     ...times,
-    lostAfter: format(shared?.lastCommitMs),
+    lostAfter: startOfLoss(shared?.lastCommitMs, span.untilLsn > span.fromLsn ? span.untilMs : 0),
     lostUntil: isAllThatIsLost(span, plan) ? format(span.untilMs) : undefined,
   };
+}
+
+/** When the commits after the plan's LSN were made. */
+function timesOfLastCommits({ lsn, committedLsn }: RescuePlan, baseline: Baseline, lastKeptMs: number | undefined) {
+  const seenMs = lastCommitSeenMs(baseline);
+  return {
+    lostAfter: startOfLoss(lastKeptMs, baseline.endLsn > lsn ? seenMs : 0),
+    lostUntil: committedLsn <= baseline.endLsn ? format(seenMs) : undefined,
+  };
+}
+
+/**
+ * The time after which the lost commits were made, which is that of the pageserver's last commit before them (`precedingMs`). Undefined if
+ * the operator had seen the lost commits even earlier (`seenMs`, or 0 if unknown). The pageserver's commit then comes from a compute that
+ * has started on outdated replicas, and says nothing about the lost commits.
+ */
+function startOfLoss(precedingMs: number | undefined, seenMs: number): string | undefined {
+  return seenMs > 0 && (precedingMs ?? 0) > seenMs ? undefined : format(precedingMs);
 }
 
 /** Whether the lost commits are those after the plan's LSN, rather than earlier ones that other WAL has replaced. */
