@@ -86,11 +86,15 @@ export function judge(observed: Observed, acted: Acted): Judged {
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
 }
 
-/** See `MemberFacts.isHalfSeeded`. If the rescue was lost with its object, the fact stays until the timeline is whole, or rescued again. */
-function isHalfSeeded({ record }: Observed, { planned, rescuing }: Acted): boolean {
+/**
+ * See `MemberFacts.isHalfSeeded`. If the rescue was lost with its object, the fact stays until the timeline is rescued again, or has all
+ * its replicas. In the second case the pageserver must have been read too, because only it shows whether Postgres can start on the seeds.
+ */
+function isHalfSeeded({ record, cluster, ingested }: Observed, { planned, rescuing }: Acted): boolean {
   const entry = rescuing?.entry;
   if (entry !== undefined && entry.phase !== 'Planned') return needsSeeds(entry);
-  return record.memberFacts.isHalfSeeded && planned.plan.kind !== 'Settled';
+  const isPageserverUnread = cluster.pageservers !== undefined && ingested === undefined;
+  return record.memberFacts.isHalfSeeded && (planned.plan.kind !== 'Settled' || isPageserverUnread);
 }
 
 function latestPositions({ ingested, record, rescue, clock }: Observed, { planned, rescuing }: Acted) {

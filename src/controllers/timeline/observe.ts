@@ -153,9 +153,10 @@ async function withSurvivorLast(
  * position at the time of the plan. Comparing the two positions shows whether the pageserver has advanced since. A restarted operator uses
  * the plan's position for both, until it has read the pageserver.
  */
-function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested | undefined {
+function lastIngested(context: ReconcileContext): Ingested | undefined {
+  const { cluster, status } = context;
   const { rescue } = status;
-  const read = cluster.pageservers?.positions.ingested(timeline);
+  const read = lastPosition(context);
   const lsn = parseLsn(rescue?.pageserverLsn ?? '');
   if (cluster.pageservers === undefined || rescue === undefined || lsn === undefined) return read;
   const absent = rescue.absent.map(toSafekeeperId);
@@ -166,6 +167,13 @@ function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested
     ...ingested,
     shortfall: { lsn, mayHaveForgotten: mayHaveForgotten(rescue, lsn, read), absent, source: sourceOf(rescue) },
   };
+}
+
+/** The pageserver's last known position, with `lacksRecord` if the rescue that would have written that record was lost with its object. */
+function lastPosition({ cluster, timeline, record, rescue }: ReconcileContext): PageserverPosition | undefined {
+  const read = cluster.pageservers?.positions.ingested(timeline);
+  const isRescueLost = rescue === undefined && record.memberFacts.isHalfSeeded;
+  return isRescueLost && read?.isStartable === false ? { ...read, lacksRecord: true } : read;
 }
 
 function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): boolean {

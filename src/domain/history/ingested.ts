@@ -27,6 +27,11 @@ export interface Ingested {
    * at a record boundary, so this shard must have another history.
    */
   readonly withinRecordLsn?: Lsn | undefined;
+  /**
+   * Whether Postgres cannot start at this position until one more WAL record is written, and no rescue is left to write that record. That
+   * happens if the SafekeeperTimeline is deleted after a rescue has created its seeds.
+   */
+  readonly lacksRecord?: boolean;
 }
 
 export interface Shortfall {

@@ -132,10 +132,15 @@ function mayBeNew({ isUnwritten, shortfall }: Ingested, replicas: readonly Repli
   return (isUnwritten ?? shortfall === undefined) && replicas.every(hasNoWal);
 }
 
-function describeMisfit({ flushLsn, timelineStartLsn }: ReplicaStatus, { lowestLsn, highestLsn }: Ingested) {
+function describeMisfit(
+  { flushLsn, timelineStartLsn }: ReplicaStatus,
+  { lowestLsn, highestLsn, lacksRecord }: Ingested,
+) {
   if (flushLsn < highestLsn)
     return `its WAL ends at ${formatLsn(flushLsn)}, though the pageserver has WAL up to ${formatLsn(highestLsn)}`;
   if (timelineStartLsn > lowestLsn + PAGE_HEADER_BYTES_MAX)
     return `its WAL begins at ${formatLsn(timelineStartLsn)}, though the pageserver needs the WAL from ${formatLsn(lowestLsn)} on`;
+  if (lacksRecord === true && flushLsn === highestLsn)
+    return `a rescue was interrupted before it wrote the WAL record that Postgres needs to start at ${formatLsn(flushLsn)}`;
   return undefined;
 }
