@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeText } from '../../src/base/text.ts';
+import { capitalize, decodeText } from '../../src/base/text.ts';
 
 const TEXT = 'name: Zoë\nnext: 1\n';
 
@@ -24,4 +24,12 @@ test.each([
 test('returns no text for an empty file, and does not take two letters for UTF-16', () => {
   expect(decodeText(Buffer.alloc(0))).toBe('');
   expect(decodeText(Buffer.from('ab'))).toBe('ab');
+});
+
+test.each([
+  ['the pod is down. It waits', 'The pod is down. It waits'],
+  ['spec.recovery.mode is Disabled', 'spec.recovery.mode is Disabled'],
+  ['guardRollouts is off', 'guardRollouts is off'],
+])('a sentence begins with a capital letter, but the name of a field keeps its spelling: %s', (text, expected) => {
+  expect(capitalize(text)).toBe(expected);
 });
