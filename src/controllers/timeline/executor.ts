@@ -46,8 +46,9 @@ export interface ExecutorOptions {
 }
 
 /**
- * Carries out the plan, which is the third step of a reconcile. All changes to a timeline go through this class. Only this class checks
- * whether a change is forbidden by a pause, by `recovery.mode`, by the storm brake, or because the operator is no longer the leader.
+ * Carries out the plan, which is the third step of a reconcile. All changes to a timeline go through this class. It checks whether a change
+ * is forbidden by a pause, by `recovery.mode`, by the storm brake, or because the operator is no longer the leader. The exception is the
+ * restart of a pod for a repair or a rescue, which the protection controller carries out (see `allowsRestart` in judge.ts).
  */
 export class Executor {
   private readonly options: ExecutorOptions;

@@ -35,8 +35,9 @@ import { judgeWaitingBranch } from './waiting-branch.ts';
 import { isDecidable, needsSeeds, undecidedPlanOf } from '../../api/rescue.ts';
 
 /**
- * If a cluster has more timelines than this, the operator creates no SafekeeperTimeline just to report that an idle timeline's members are
- * unknown. Otherwise the operator might create thousands of SafekeeperTimelines.
+ * If a cluster has more timelines than this, the operator creates no SafekeeperTimeline just to report that a timeline's members are
+ * unknown, provided that the timeline has at least three intact replicas. Otherwise the operator might create thousands of
+ * SafekeeperTimelines.
  */
 const UNKNOWN_SHOWN_MAX = 1_000;
 const IDLE_MS_MIN = 30_000;
@@ -87,8 +88,11 @@ export function judge(observed: Observed, acted: Acted): Judged {
 }
 
 /**
- * See `MemberFacts.isHalfSeeded`. If the rescue was lost with its object, the fact stays until the timeline is rescued again, or has all
- * its replicas. In the second case the pageserver must have been read too, because only it shows whether Postgres can start on the seeds.
+ * Whether a rescue with seeds has begun and not ended (`MemberFacts.isHalfSeeded`). Normally `status.rescue` says so. But that field is
+ * lost if somebody deletes the SafekeeperTimeline during the rescue. The result then stays true until one of two things happens:
+ * - Another rescue begins. From then on, the state of that rescue decides.
+ * - The timeline has all its replicas. If the spec names pageservers, the operator must also have read the pageserver's position, because
+ *   only the pageserver shows whether Postgres can start on the seeds.
  */
 function isHalfSeeded({ record, cluster, ingested }: Observed, { planned, rescuing }: Acted): boolean {
   const entry = rescuing?.entry;
@@ -155,7 +159,11 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
   return { ...outcome, untilMs: Math.min(outcome.untilMs ?? Infinity, observed.clock.monotonicMs() + RECHECK_MS) };
 }
 
-/** Returns a different outcome for a healthy timeline if the pageserver needs WAL that the replicas could not send it. */
+/**
+ * Replaces the outcome of a healthy timeline by a problem if the pageserver cannot get certain WAL from the replicas. There are two cases:
+ * - Some WAL exists only in the pageserver's memory, so the replicas could not send it again after a crash of the pageserver.
+ * - A branch needs WAL that the replicas have but do not send, because they no longer know that this WAL is committed.
+ */
 function checkPageserver(observed: Observed, outcome: Outcome): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
   return judgeUpload(observed) ?? judgeWaitingBranch(observed) ?? outcome;

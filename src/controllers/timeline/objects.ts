@@ -115,7 +115,8 @@ export class InventoryObjects {
     if (object === undefined || !prune || cluster.paused !== undefined) return;
     const isOver = isGone
       ? waitedMs >= CONFIRMING_SCANS * intervalMs
-      : // Keep an object that lists branches which lost WAL in a rescue. Such a branch has no object of its own before its first compute.
+      : // Keep the object while its status lists branches whose branch point was lost in a rescue. Until a compute first runs on such a
+        // branch, the branch has no SafekeeperTimeline of its own in which people could see the loss.
         outcome.kind === 'Settled' && isPastRetention(context) && context.status.rescue?.lostBranches === undefined;
     if (isOver) await this.remove(object, cluster, signal);
   }

@@ -97,7 +97,10 @@ async function read(
   return mayHaveTraces(context) ? withoutTraces(reads) : reads;
 }
 
-/** Whether the members may show the temporary changes of a rescue with seeds, such as its tombstones. */
+/**
+ * Whether the members' responses may show temporary changes that a rescue with seeds has made. For example, a member on which the rescue
+ * has left a tombstone responds "deleted", although the timeline still exists.
+ */
 function mayHaveTraces({ rescue, record }: ReconcileContext): boolean {
   if (rescue === undefined) return record.memberFacts.isHalfSeeded;
   return (isUnderWay(rescue) || rescue.phase === 'Retired') && rescue.way === 'Pageserver';
@@ -169,7 +172,11 @@ function lastIngested(context: ReconcileContext): Ingested | undefined {
   };
 }
 
-/** The pageserver's last known position, with `lacksRecord` if the rescue that would have written that record was lost with its object. */
+/**
+ * The pageserver's last known position. The result has `lacksRecord` set if both of these hold:
+ * - Postgres cannot start at that position until one more WAL record is written. A rescue with seeds normally writes that record.
+ * - Such a rescue has begun, but will never finish, because its SafekeeperTimeline was deleted together with the rescue's state.
+ */
 function lastPosition({ cluster, timeline, record, rescue }: ReconcileContext): PageserverPosition | undefined {
   const read = cluster.pageservers?.positions.ingested(timeline);
   const isRescueLost = rescue === undefined && record.memberFacts.isHalfSeeded;
@@ -178,7 +185,8 @@ function lastPosition({ cluster, timeline, record, rescue }: ReconcileContext): 
 
 function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): boolean {
   const committedLsn = maxLsn(plannedLsn, parseLsn(rescue.committedLsn) ?? plannedLsn);
-  // A process that has started earlier counts too: the tenant has then moved to another pageserver, which begins at the last upload.
+  // Check whether the pageserver's process is a different one than when the rescue was planned. A later start time means a restart. An
+  // earlier start time means that the tenant has moved to another pageserver. Either way, the new process begins at the last upload.
   const [nowMs = NaN, plannedMs] = [read?.startedMs, Date.parse(rescue.times?.pageserverStarted ?? '')];
   const isOtherProcess = Math.abs(nowMs - plannedMs) > 0;
   return isOtherProcess || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn;

@@ -47,9 +47,9 @@ const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
  * Compares each replica's last commit with the pageserver's, and adds the result to the replica's status. The comparison is made only while
  * the replicas may have a different history than the pageserver.
  *
- * Returns undefined if the commits were reported by another pageserver process than the position (`ingested`). A restarted pageserver may
- * have lost the commits up to that position, and may have read another history in their place. Its last commit would then match the
- * replicas', and seem to prove that they have the lost commits.
+ * Returns undefined if the pageserver's process has changed since its position (`ingested`) was read, for example by a restart. The
+ * comparison is then worthless. The new process may have lost the commits up to that position, and read the replicas' different history in
+ * their place. Its last commit would match the replicas' last commit, which would wrongly suggest that the replicas have the lost commits.
  */
 export async function withPageserverCommits(
   reconcile: ReconcileContext,

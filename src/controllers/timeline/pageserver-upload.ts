@@ -6,8 +6,9 @@ import { blocked } from '../../domain/recovery/plan.ts';
 import type { Observed } from './steps.ts';
 
 /**
- * The outcome for a timeline whose replicas are intact, but all begin after the pageserver's last upload; otherwise undefined ("The
- * pageserver's upload" in docs/internals/histories.md).
+ * Returns a problem to report if the timeline's replicas are intact, but all begin at a higher LSN than the pageserver has uploaded. The
+ * WAL in between then exists only in the pageserver's memory ("The pageserver's upload" in docs/internals/histories.md). Otherwise returns
+ * undefined.
  */
 export function judgeUpload({ cluster, record, timeline, observation }: Observed): Outcome | undefined {
   const positions = cluster.pageservers?.positions;

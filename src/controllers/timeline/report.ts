@@ -180,7 +180,7 @@ export class Reporter {
     this.announce(about, correlation(context), events, `Timeline ${record.name.key}: `);
   }
 
-  /** Logs and counts the events, and records them as Kubernetes events on `object`, if one is given. */
+  /** Logs and counts the events. If `object` is given, also sends them as Kubernetes events about that object. */
   private announce(
     object: KubeObject | undefined,
     fields: object,

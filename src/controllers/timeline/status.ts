@@ -181,9 +181,9 @@ export function needsStatusUpdate(
 }
 
 /**
- * `restarting` is the safekeeper whose pod a rescue is restarting. Returns true if `status.rescue` and the states of all other replicas are
- * unchanged. The status already announces that restart, and so is not written again. Otherwise every restart would cost a write for each of
- * the safekeeper's timelines.
+ * Whether the status write can be skipped, because the stored status already announces that a rescue restarts the pod of the safekeeper
+ * `restarting`. True if `status.rescue` and the states of the other safekeepers' replicas are unchanged. Without this exception, every
+ * restart would cost a write for each of the safekeeper's timelines.
  */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,

@@ -7,21 +7,23 @@ import { causeOfLoss } from '../../domain/rescue/branch-facts.ts';
 import type { Observed } from './steps.ts';
 
 /**
- * The outcome for a timeline whose replicas are intact, but do not send the pageserver the WAL up to a branch point; otherwise undefined
- * ("A branch that waits" in docs/internals/histories.md).
+ * Returns a problem to report if a branch of this timeline cannot be read, because the pageserver lacks the WAL up to the branch point. The
+ * replicas are intact and have that WAL. But a safekeeper sends only WAL that it knows to be committed, and these replicas have forgotten
+ * their latest commit position ("A branch that waits" in docs/internals/histories.md). Otherwise returns undefined.
  */
 export function judgeWaitingBranch({ cluster, record, timeline, observation }: Observed): Outcome | undefined {
   const positions = cluster.pageservers?.positions;
   const ingested = positions?.ingested(timeline);
   const statuses = answersOf(observation).map(({ status }) => status);
-  // A compute that streams is about to tell the replicas the commit position.
+  // Report nothing while a compute streams WAL. That compute is about to tell the replicas the commit position, which ends the problem.
   if (positions === undefined || ingested === undefined || statuses.some(({ compute }) => compute === 'Streaming'))
     return undefined;
   const exposed = branchesAfterCommit(statuses, ingested).filter(
     ({ timelineId }) => causeOfLoss(record.branches, timelineId) === undefined,
   );
   if (exposed.length === 0) return undefined;
-  // Ask the pageserver again, because the safekeepers' statuses would not show that it has crashed.
+  // Ask the pageserver again, and reconcile the timeline if the pageserver's position has changed. A crash can take the pageserver back to
+  // an LSN before these branch points, and the safekeepers' statuses would not show that crash.
   const { lowestLsn } = ingested;
   positions.read(
     timeline,

@@ -185,6 +185,8 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
  * - If the commit differs or cannot be found, `endLsn` is returned as `unusedRemoteLsn`, and the plan leaves the WAL out.
  * - If the comparison is not possible now, the plan counts on the WAL, and the rescue compares it later. That happens if a request fails,
  *   or if the given replica begins at or after `position`, because a safekeeper reads no WAL from before its replica's start.
+ *
+ * Once the rescue is under way, this function compares nothing, and always returns `endLsn` as `remoteLsn`.
  */
 async function withoutUnproven(
   observed: Observed,

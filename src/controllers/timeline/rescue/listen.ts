@@ -11,7 +11,8 @@ import type { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
  *
  * A compute that cannot stream to a seed is connected for only about 10 ms each second, so the seed's list of connections nearly always
  * misses it. But at each connection the compute sends its system id, which the seed stores. So this function erases the stored id, and
- * checks whether the id comes back. If it does not, the id may stay erased, because a new seed has no system id either.
+ * checks whether the id comes back. If no compute connects, the id stays erased. That does no harm, because a new seed has no system id
+ * either.
  */
 export async function hearsCompute(
   seeds: readonly SafekeeperClient[],

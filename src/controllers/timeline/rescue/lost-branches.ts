@@ -250,9 +250,9 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 }
 
 /**
- * Records in the timeline's `BranchFacts` which branches are lost or in doubt after its last rescue. If the timeline is itself a lost
- * branch, its own id is recorded instead. Its ancestor's `BranchFacts` are not enough for that, because Neon can detach a branch from its
- * ancestor.
+ * Adds to the timeline's `BranchFacts` which of its branches are lost or in doubt after its last rescue. If the timeline is itself a lost
+ * branch, the function adds the timeline's own id instead. An entry in the ancestor's `BranchFacts` would not be enough, because Neon can
+ * detach a branch from its ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;

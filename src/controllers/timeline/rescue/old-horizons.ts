@@ -9,8 +9,9 @@ import { correlation, type Observed } from '../steps.ts';
 
 /**
  * Marks a replica's `peer_horizon_lsn` as invalid if the value comes from a history that a rescue has given up. Such a value lies past the
- * end of the WAL that was kept. A `restore` that lacks the baseline would conclude from the value that all replicas are hollow, and would
- * seal its own safekeeper's replica. If a request fails, the next reconcile repeats the request.
+ * end of the WAL that was kept, and so suggests that every member once had more WAL than it has now. A `restore` that lacks the baseline
+ * would conclude that all replicas are hollow, and would seal its own safekeeper's replica. If a request fails, the next reconcile repeats
+ * the request.
  */
 export async function voidOldHorizons(
   observed: Observed,

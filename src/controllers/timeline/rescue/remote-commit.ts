@@ -91,8 +91,10 @@ export async function compareRemoteWal(
 }
 
 /**
- * Whether the WAL in remote storage has other bytes at the timeline's stored fingerprint. The replica that reads that WAL must be a seed,
- * because a safekeeper prefers its own files to remote storage. Throws a Failure if remote storage cannot be read now.
+ * Whether remote storage has a different history than the baseline. The function computes a digest of the remote WAL in the range that the
+ * baseline's fingerprint covers, and compares the two. False if the baseline has no fingerprint that can be compared. The replica on
+ * safekeeper `id` must be a seed, because a safekeeper that has its own WAL files reads those instead of remote storage. Throws a Failure
+ * if remote storage cannot be read now.
  */
 export async function contradictsBaseline(
   { cluster, timeline, record }: Asking,

@@ -50,7 +50,9 @@ export async function findTimes(
   };
 }
 
-/** When the commits after the plan's LSN were made. */
+/**
+ * The period in which the lost commits were made, for a plan that keeps the WAL up to its `lsn` and gives up the commits after that LSN.
+ */
 function timesOfLastCommits({ lsn, committedLsn }: RescuePlan, baseline: Baseline, lastKeptMs: number | undefined) {
   const seenMs = lastCommitSeenMs(baseline);
   return {
@@ -60,9 +62,11 @@ function timesOfLastCommits({ lsn, committedLsn }: RescuePlan, baseline: Baselin
 }
 
 /**
- * The time after which the lost commits were made, which is that of the pageserver's last commit before them (`precedingMs`). Undefined if
- * the operator had seen the lost commits even earlier (`seenMs`, or 0 if unknown). The pageserver's commit then comes from a compute that
- * has started on outdated replicas, and says nothing about the lost commits.
+ * The start of the period in which the lost commits were made. Normally that is `precedingMs`, the time of the pageserver's last commit
+ * before the lost WAL. `seenMs` is when the operator saw the lost commits, or 0 if that is unknown.
+ *
+ * Undefined if `precedingMs` is later than `seenMs`. The pageserver's commit is then newer than the lost commits. So it comes from a
+ * compute that has started on outdated replicas, and does not show when the lost commits were made.
  */
 function startOfLoss(precedingMs: number | undefined, seenMs: number): string | undefined {
   return seenMs > 0 && (precedingMs ?? 0) > seenMs ? undefined : format(precedingMs);
@@ -73,7 +77,10 @@ function losesLastCommits({ replacedBytes, refusal }: RescuePlan): boolean {
   return replacedBytes === 0n || refusal === 'HistoriesJoined';
 }
 
-/** Whether the pageserver had no commit when the times were stored, and has read more WAL since. */
+/**
+ * Whether the pageserver may by now have a commit whose time the stored plan lacks. That is so if the pageserver reported no commit when
+ * the plan's times were stored, and its position has changed since.
+ */
 function mayHaveFirstCommit(stored: RescueEntry | undefined, { pageserverLsn }: RescuePlan): boolean {
   const hasMoved = pageserverLsn !== undefined && stored?.pageserverLsn !== formatLsn(pageserverLsn);
   return hasMoved && stored?.times?.lastKept === undefined;
