@@ -22,7 +22,7 @@ export function judgeTerminating(
   if (deletionTimestamp === undefined) return undefined;
   const sinceMs = Date.parse(deletionTimestamp);
   const afterMs = sinceMs + DELETION_TIMEOUT_MS - clock.wallTimeMs();
-  // Cap the wait, so that a clock that is far behind cannot postpone the check for long.
+  // Cap the wait. Otherwise the check would be postponed for long if the operator's clock shows a much earlier time than the API server's.
   if (afterMs > 0) return { kind: 'Expected', afterMs: Math.min(afterMs, DELETION_TIMEOUT_MS) };
   const holder = finalizers.length === 0 ? '' : `, and is held up by the finalizer ${finalizers.join(', ')}`;
   const result =

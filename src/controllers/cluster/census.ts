@@ -43,8 +43,8 @@ export interface Census {
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
   /**
-   * One timeline, as `tenant/timeline`, whose term is ahead of the operator's clock. A fence derives its term from the current time, and
-   * this timeline's term is higher than the term that a fence would get now.
+   * One timeline, as `tenant/timeline`, whose term is too high for the operator's clock. A fence derives its term from the current time.
+   * This timeline's term corresponds to a time well in the future, so an earlier fence was raised with a clock that showed a later time.
    */
   readonly aheadOfClock: string | undefined;
   /**

@@ -16,7 +16,8 @@ export interface Recreated {
  * the safekeeper's metrics are used instead. A replica was created again if all of this holds:
  * - The safekeeper has restarted.
  * - It had the timeline before the restart.
- * - Since the restart, it has written as many bytes as the timeline's whole WAL has, or more.
+ * - Since the restart, it has written at least as many bytes of WAL as the replica contains. So none of the replica's WAL is left from
+ *   before the restart.
  *
  * Throws only if the signal is aborted.
  */

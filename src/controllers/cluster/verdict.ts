@@ -166,10 +166,10 @@ function judgeFaults(
 }
 
 /**
- * Why the storm brake is on. Undefined if the brake is off, or if the brake is on but holds up no timeline. The brake stops neither a
- * rescue nor the restart that replaces a seal. So the result is undefined if at least one timeline is being healed in one of those two
- * ways, and all other degraded timelines are deleted, or only wait for an unreachable safekeeper (such as the one that a rescue
- * restarts).
+ * Why the storm brake is on. Undefined if the brake is off, or if it holds up no timeline. The brake stops neither a rescue nor the pod
+ * restart that replaces a seal. So the brake counts as holding up no timeline if both of these are true:
+ * - At least one timeline is being healed in one of those two ways.
+ * - Every other degraded timeline is deleted, or only waits for an unreachable safekeeper, such as the one that a rescue restarts.
  */
 function holdingBrake({ brake }: ClusterRuntime, troubles: readonly Assessment[]): string | undefined {
   const passes = ({ reconciling }: Assessment) => reconciling === 'Rescuing' || reconciling === 'ReplicaSealed';

@@ -263,7 +263,7 @@ export class Migrations {
     const goOn = () => {
       this.isPausing = false;
       // Forget the outage if no migration is waiting or running. Without migrations the operator sends no request that could show that the
-      // controller is back, so the outage would stay on record.
+      // controller is back, so the controller would go on counting as unreachable.
       if (this.waitingCount + this.running.size === 0) this.outage = undefined;
       this.announce();
     };

@@ -149,7 +149,7 @@ export class CheckSchedule {
     }
   }
 
-  /** Schedules a check of these timelines now, ahead of the periodic checks. */
+  /** Schedules a check of these timelines now. These checks run before the periodic ones. */
   prioritize(records: Iterable<TimelineRecord>, what: 'statuses' | 'files' = 'statuses'): void {
     for (const record of records) this[what].prioritize(record);
     this.fill();

@@ -60,8 +60,10 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
 }
 
 /**
- * The value of `status.internal.isConfigured`. The field is needed only while the baseline has no generation, that is, until the timeline
- * has been seen on all its members. The replicas' entries cannot take its place, because the entry of a lost replica has no generation.
+ * The value of `status.internal.isConfigured`, which tells a restarted operator that the timeline has a membership configuration. Normally
+ * the generation in the baseline shows that. So the field is set only while the baseline has no generation, that is, until the operator has
+ * seen the timeline on all its members. The generations in `status.replicas` are not enough meanwhile, because a lost replica's entry has
+ * no generation.
  */
 export function configuredEntry({ memberFacts, positions: { baseline } }: Facts): true | undefined {
   return (memberFacts.isConfigured && (baseline?.generation ?? INVALID_GENERATION) === INVALID_GENERATION) || undefined;

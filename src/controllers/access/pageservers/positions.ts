@@ -181,9 +181,12 @@ export class Positions {
   }
 
   /**
-   * Like `readNow`, for a timeline that the operator sees for the first time, so that its first status already rests on the pageserver's
-   * position. While a sweep runs or is due, the timeline is left to the sweeps: otherwise a new operator would ask about all tenants without
-   * a pause. Nobody waits for a pageserver that is known to be unreachable.
+   * Asks the pageservers for the position of a timeline that the operator sees for the first time, and waits for the answer. The timeline's
+   * first status can then take that position into account. No request is sent in three cases:
+   * - The position is already known.
+   * - The periodic read of all tenants (a *sweep*) is running or due. A sweep pauses between tenants to spare the pageservers. An operator
+   *   that has just started may see every timeline for the first time, and would otherwise ask about all tenants without such pauses.
+   * - The last attempt to list the pageservers' shards has failed, so the reconcile might wait for an unreachable pageserver.
    */
   async readNew(timeline: TenantTimelineId, signal: AbortSignal): Promise<void> {
     const { clock, directory } = this.options;
@@ -394,8 +397,8 @@ function ifUnmoved(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn
 
 function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: Ingested): Known['fit'] {
   if (typeof last !== 'object' || last.fit === 'Outdated') return undefined;
-  // A rise of the lowest position does not prove that every shard has read WAL. The lowest position also rises if the slowest shard
-  // overtakes a shard that is stuck.
+  // A rise of the lowest position does not prove that every shard has read WAL. Example: shard A advances from 0/100 to 0/300, while shard
+  // B is stuck at 0/200. The lowest position then rises from 0/100 to 0/200, although B has read nothing.
   const mayBeOvertaken = lowestLsn <= last.highestLsn && lowestLsn < highestLsn;
   if (lowestLsn > last.lowestLsn && !mayBeOvertaken) return 'Advanced';
   return lowestLsn === last.lowestLsn && last.fit === 'Checked' ? 'Checked' : undefined;

@@ -99,10 +99,10 @@ export class Uploads {
   }
 
   /**
-   * Classifies the timeline's WAL that the pageserver has read but not uploaded. If that WAL has only records that change no data, the
-   * pageserver never uploads it. The result is:
-   * - undefined if there is no such WAL, or if one of its records changes data.
-   * - `Needed` if no record changes data, and a branch of the tenant begins in WAL that is not uploaded.
+   * Decides whether the pageserver may forget the timeline's WAL that it has read but not uploaded. The question arises if none of those
+   * WAL records changes data, because the pageserver never uploads such WAL. The result is:
+   * - undefined if all WAL is uploaded, or if one of the records changes data.
+   * - `Needed` if no record changes data, but a branch of the tenant begins in WAL that is not uploaded, and so needs that WAL.
    * - `Droppable` if no record changes data, and no branch begins in WAL that is not uploaded.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
