@@ -36,8 +36,9 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * Before the operator restarts a pod, it reads the status of each timeline on that pod's safekeeper. Only reads after this monotonic time
-   * count. The time stays fixed until all reads are done. Otherwise the first reads could become too old before the last ones finish.
+   * The monotonic time after which a read of a timeline's status counts as fresh. Before the operator restarts a pod, it needs a fresh read
+   * of each timeline on that pod's safekeeper. The time stays fixed until all reads are done. If it moved with the clock, the first reads
+   * could become too old before the last ones finish.
    */
   private readsSinceMs: number | undefined;
 
@@ -51,9 +52,10 @@ export class Applier {
     const { clock } = this.options;
     const own = observed.budgets?.own;
     const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
-    // Order matters here. A PodDisruptionBudget that allows an eviction counts only pods with the label `verified`. So before writing such
-    // a budget, update the labels, or outdated labels could allow an unsafe eviction. A budget that allows no eviction is written before
-    // the labels are updated.
+    // The order of the two writes, the pods' labels and the PodDisruptionBudget, matters. A budget that allows an eviction counts only the
+    // pods with the label `verified`, which marks safekeepers that were seen with all their replicas. So update the labels before writing
+    // such a budget, or an outdated label could allow an unsafe eviction. A budget that allows no eviction is written first, and the labels
+    // after it.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
     const written = await attempt(round, 'manage the PodDisruptionBudget', () =>

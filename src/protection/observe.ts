@@ -244,8 +244,8 @@ export class Observer {
   /**
    * Reads the pods' nodes and volumes, which show whether a new pod could start. The result is cached:
    * - for `RECHECK_MS` if a pod may soon be restarted;
-   * - for `ADVICE_RECHECK_MS` if a new pod could not start or a timeline is blocked, so that the advice in the status changes soon after a
-   *   person has fixed the cause;
+   * - for `ADVICE_RECHECK_MS` if a new pod could not start or a timeline needs manual action, so that the advice in the status changes soon
+   *   after a person has fixed the cause;
    * - for `SLOW_RECHECK_MS` otherwise, because the result is then needed only for the advice in findings.
    */
   private async readSites({ signal }: Round, observed: Observed, isInSight: boolean) {
@@ -278,9 +278,10 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the workloads again whenever the pods or the spec change. With a stale copy of a workload, the operator could take outdated pods
-    // for up to date. That is dangerous just after `guardRollouts` is turned off: those pods would lose the label `guarded`, and their
-    // controllers could then delete them all at once.
+    // Read the workloads again whenever the pods or the spec change. With a stale copy of a workload, the operator could mistake outdated
+    // pods for up-to-date ones. That is dangerous just after `guardRollouts` is turned off. The operator then removes the label `guarded`
+    // from all pods that it considers up to date. Only that label keeps StatefulSets and ReplicaSets from deleting the outdated pods all at
+    // once.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),
@@ -367,7 +368,10 @@ export function isRestartInSight(observed: Observed): boolean {
   return isAdopting || isRolling || wantedRepairs.size > 0 || openEviction(observed) !== undefined;
 }
 
-/** Whether the status may have to advise a person to restart a pod, in order to heal a blocked timeline or to resolve a finding. */
+/**
+ * Whether the status may have to advise a person to restart a pod, either to heal a timeline that needs manual action (`blocked`), or to
+ * resolve a finding.
+ */
 function mayAdviseRestart(observed: Observed): boolean {
   const { status, owners, pods } = observed;
   if ((status.timelines?.blocked ?? 0) > 0) return true;

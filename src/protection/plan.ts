@@ -30,7 +30,10 @@ import type { WebhookEntries } from './webhook/registration.ts';
 export interface Plan {
   readonly findings: readonly Finding[];
   readonly budget: BudgetPlan | 'Keep' | 'Remove';
-  /** The PodDisruptionBudget to write instead of `budget` if the operator cannot put the label `verified` on the pods. */
+  /**
+   * The PodDisruptionBudget to write instead of `budget` if the operator cannot label the pods. `budget` may depend on the label
+   * `verified`, which marks the pods whose safekeeper was seen with all its replicas.
+   */
   readonly unlabelledBudget: Plan['budget'];
   /** The labels and annotations that each pod should have. Undefined without the permission to change pods. */
   readonly marks: ReadonlyMap<Pod, Marks> | undefined;
@@ -71,8 +74,9 @@ export function plan(seen: Observed): Plan {
 }
 
 /**
- * The pods' rollout states. If the admission policy for `guardRollouts` is missing, the operator leaves rollouts to Kubernetes. The
- * StatefulSets and ReplicaSets can then delete pods themselves, so the operator must not evict further pods at the same time.
+ * The pods' rollout states, changed so that the operator starts no rollout restart if the admission policy for `guardRollouts` is missing.
+ * In that case each pod gets the state `Released`, unless it has `OnDelete`. Without the policy, StatefulSets and ReplicaSets delete
+ * outdated pods themselves, so the operator must not evict further pods at the same time.
  */
 function guardedStates({ guard = 'Installed', rolloutStates }: Observed): RolloutStates {
   if (guard === 'Installed') return rolloutStates;
@@ -101,8 +105,9 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // If this reconcile changes `status.protection.repair`, restart no pod now. Another repair may be due, but it can be planned only after
-  // the changed status is stored. Until then, a rollout could restart a pod that should wait for its repair.
+  // If this reconcile changes `status.protection.repair`, for example by ending a repair, restart no pod now. The next repair may already
+  // be due, but it can be planned only after the changed status is stored. Until then, a rollout could restart a pod that should wait for
+  // its repair.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],

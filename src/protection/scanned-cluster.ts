@@ -40,8 +40,9 @@ export interface RepairOutlook {
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
   /**
-   * Set if stopping the safekeeper is safe only while the timelines that lack a replica have no running compute. Either a person stops
-   * those computes, or another safekeeper has to be repaired first.
+   * Set if the safekeeper's repair is blocked because a timeline needs this safekeeper for its quorum, but a person has a way out. The
+   * person first stops the computes of all timelines that lack a replica, and can then stop this safekeeper safely. While those computes
+   * run, another safekeeper would have to be repaired first.
    */
   readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;

@@ -18,9 +18,10 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
-  // A safekeeper that has a successor (`spec.replace`) must not run again, and `restore` learns that only from the webhook. So with
-  // `failurePolicy: Fail`, the claim of such a safekeeper is added to `awaitedClaims`. A pod that uses one of these claims cannot be
-  // created while the webhook is down, even if the pod's template already has `restore`.
+  // A safekeeper that has a successor (`spec.replace`) must not run again. `restore` keeps it from starting, but only if the webhook has
+  // told `restore` about the successor. So with `failurePolicy: Fail`, add the PersistentVolumeClaim of such a safekeeper to
+  // `awaitedClaims`. A pod that uses one of those claims cannot be created while the webhook is down, even if the pod's template already
+  // has `restore`.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {

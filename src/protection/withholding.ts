@@ -12,7 +12,7 @@ import { admittedImage } from './proofs/rehearsals.ts';
 
 // Decides when to leave `restore` out of new pods (to *withhold* it). The operator does so if `restore` would keep the pods from starting,
 // because a pod without `restore` is better than no pod. But `restore` is never left out if the spec says `failurePolicy: Fail`, or if the
-// pod's disk may need a refill.
+// pod's volume is being replaced by an empty one (webhook/admit.ts).
 
 /** A safekeeper that the operator has evicted, and whose new pod cannot be created or started because of the `restore` container. */
 export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
@@ -51,9 +51,9 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Leave `restore` out if a pull secret seems to be missing and no pod has pulled the image. But if all pods are gone or still starting,
-  // none has tried the pull yet (`isUntried`). In that case keep adding `restore`, unless it is left out already. The pull may still
-  // succeed, and disks are especially likely to need `restore` after all pods were down.
+  // Leave `restore` out if a pull secret seems to be missing and no pod has pulled the image. The exception is that no pod has tried the
+  // pull yet, because all pods are gone or still starting (`isUntried`). Then keep adding `restore`, unless it is left out already. The
+  // pull may still succeed, and disks are especially likely to need a refill after all pods were down.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -64,9 +64,9 @@ function foresee(
 /**
  * The operator's last eviction of a pod. Undefined once that eviction has a result, for example because the safekeeper is back.
  *
- * If `restore` keeps the evicted pod's replacement from starting, the operator can recreate the replacement without `restore`. That is safe
- * because the safekeeper was seen with its replicas just before the eviction. The operator never does this for other pods that cannot
- * start, because their disks may be empty.
+ * The evicted pod's replacement is the only pod that the operator may delete and have created again without `restore`, if `restore` keeps
+ * it from starting. That is safe because the safekeeper was seen with its replicas just before the eviction. Any other pod that cannot
+ * start may have an empty disk, and so must keep `restore`.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -113,9 +113,11 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /**
- * Describes how the `restore` container has failed to run. Undefined if the container is still at work, or has written its termination
- * message. A container that has written that message can evidently run. If the safekeeper still does not start, the disk is at fault,
- * because `restore` never holds back a safekeeper whose disk is intact.
+ * Describes how the `restore` container has failed to run. Undefined if the container is still at work.
+ *
+ * Also undefined if `restore` has written its report into the container's termination message, which proves that the container can run. If
+ * the safekeeper does not start after such a report, the disk is at fault, because `restore` never holds back a safekeeper whose disk is
+ * intact.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {

@@ -3,12 +3,13 @@ import { CONTAINER_REVISION } from '../../api/roster.ts';
 import { findRestore, restoreReport, restoreState } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 
-// Recognizes what earlier releases have left behind. An upgrade of the operator does not change the safekeepers' pods,
-// their templates, or the permissions in their namespace.
+// Recognizes what earlier releases of the operator have installed. An upgrade of the operator does not change the safekeepers' pods, their
+// templates, or the permissions in their namespace.
 
 /**
- * These patterns recognize certain findings by their text. The field `reason` cannot tell these findings apart, because it is
- * `Undetermined` for all of them. No other field can be relied on, because another release of the operator may have written the status.
+ * Patterns for the findings that only say that a test has not been made yet. These findings have to be recognized by their text. Their
+ * `reason` is `Undetermined`, which other findings have too. No other field can be relied on, because another release of the operator may
+ * have written the status.
  */
 const NO_DRY_RUN = /^The next pod of .* has not been tried yet/;
 const NO_PERMISSION = /^Allow dry runs of pods/;

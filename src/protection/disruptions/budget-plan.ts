@@ -25,8 +25,8 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'Remove';
   const { selector } = spec.source.pods;
   const good = pods.filter((pod) => !isTerminating(pod) && (isVerified(view, pod) || wasVerified(view, pod)));
-  // If the cluster cannot be scanned, leave the budget unchanged, just as if the operator were down. Do so only if each needed safekeeper
-  // still has a pod that was seen with all its replicas.
+  // If the cluster cannot be scanned, leave the budget unchanged, just as if the operator were down. Do so only if each safekeeper that
+  // timelines depend on still has a pod that was seen with all its replicas.
   if (status.maintenance === undefined && neededIds(view).every((id) => good.some((pod) => idOf(view, pod) === id)))
     return 'Keep';
   const heldBy = objectionToAny(view);
@@ -34,7 +34,9 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (!mayLabel && !good.every((pod) => wasVerified(view, pod)))
     return { heldBy, spec: { minAvailable: Math.max(1, good.length, pods.filter(isReady).length) - 1, selector } };
   const matchLabels = { ...selector.matchLabels, [podMarks.verified]: name };
-  // Leave out an unready spare only if the caller removes its label. With the label, its return would allow a second eviction.
+  // Do not count a pod that is not ready and that no timeline depends on, but only if the caller also removes that pod's label `verified`.
+  // If the label stayed, the budget would still select the pod. Once the pod was ready again, the budget would have one healthy pod more
+  // than planned, and would allow two evictions instead of one.
   const counted = mayLabel ? good.filter((pod) => !isUnreadySpare(view, pod)) : good;
   return { heldBy, spec: { minAvailable: Math.max(1, counted.length) - 1, selector: { ...selector, matchLabels } } };
 }

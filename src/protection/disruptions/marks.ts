@@ -15,7 +15,8 @@ export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<st
 /**
  * The labels and annotations that a pod should have. A pod gets the label `verified` once its safekeeper has all its replicas. The pod
  * keeps the label until the safekeeper's process ends. If a replica goes bad in the meantime, the label stays, and the operator blocks
- * evictions by changing the PodDisruptionBudget instead. A pod that no timeline needs also loses the label while it is not ready.
+ * evictions by changing the PodDisruptionBudget instead. There is one other case in which a pod loses the label: the pod is not ready, and
+ * no timeline depends on its safekeeper.
  */
 export function marksFor(
   view: ClusterView,

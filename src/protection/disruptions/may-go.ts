@@ -75,8 +75,8 @@ export function mayHaveAllTimelines({ status, identities }: ClusterView, id: num
 
 /**
  * Whether the status shows that the safekeeper has ever responded. If not, its disk may have timelines of which the operator knows nothing.
- * The field `hadTimelines` does not prove a response, because it is also set when a person writes the safekeeper's id into a pod
- * annotation.
+ * This function does not rely on `hadTimelines` in the safekeeper's identity. That field is set even without a response, when a person
+ * writes the safekeeper's id into a pod annotation.
  */
 export function wasEverRead({ status, identities }: ClusterView, id: number): boolean {
   return (

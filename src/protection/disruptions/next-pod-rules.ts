@@ -48,7 +48,8 @@ export const INJECT_RESTORE: Advice = {
 export const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
 /**
- * The first finding that means that a new pod might not start, or might not refill its disk. Findings whose reason is in `more` count too.
+ * The first finding that means that a new pod might not start, or might not refill its disk. `more` names further reasons of findings to
+ * look for, besides those in `OF_NEXT_PODS`.
  */
 export function doubtAboutNextPod(view: NextPodView, ...more: string[]): Doubt | undefined {
   return findingOf(view, ...OF_NEXT_PODS, ...more);

@@ -18,8 +18,9 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /**
- * How long a repair waits for the restarted safekeeper to respond, if a person has declared that safekeeper gone. (A safekeeper can come
- * back after that declaration, and then need a repair.) After this time the safekeeper counts as gone again.
+ * How long a repair waits for the restarted safekeeper to respond, if a person had earlier declared that safekeeper gone (`rescue --gone`).
+ * This case arises when the safekeeper comes back in spite of the declaration, and then needs a repair. If it does not respond within this
+ * time after the restart was decided, the repair stops waiting for it.
  */
 const GONE_AGAIN_MS = 2 * 60_000;
 /**
@@ -41,9 +42,9 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * Limits the restarts of a safekeeper that crashes or has a stuck replica (`GUESSES`). Normally a restart is delayed only if it is for the
- * same timelines as the previous restart. After this many unsuccessful restarts for one cause, every further restart for that cause is
- * delayed, even for other timelines.
+ * Limits the restarts of a safekeeper that crashes or has a stuck replica (`GUESSES`). After a repair, the safekeeper's next restart is
+ * normally delayed only if it is for the same timelines. But once this many restarts for one of those two causes have not helped, every
+ * further restart for that cause is delayed, even if it is for other timelines.
  */
 const GUESSES_MAX = 2;
 

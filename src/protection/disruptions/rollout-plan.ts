@@ -45,8 +45,9 @@ export function planRollout(view: RolloutView): Restart | undefined {
       kind: 'Delete',
       cause: 'Rollout',
       pod: broken,
-      // A ready pod may still serve computes, even if it did not respond to the operator's last scan. So use the purpose `Rollout`: gate.ts
-      // then allows the deletion only if the new pod can start. The purpose `Revive` skips that check.
+      // The purpose selects the checks that gate.ts makes before the deletion. With `Rollout`, the pod is deleted only if its replacement
+      // can start, whereas `Revive` skips that check. Use `Rollout` for a ready pod, because such a pod may still serve computes, even if
+      // it did not respond to the operator's last scan.
       purpose: isReady(broken) ? 'Rollout' : 'Revive',
     });
   const pod = outdated.find(isReady);

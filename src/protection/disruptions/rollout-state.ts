@@ -19,8 +19,8 @@ export type RolloutState =
    */
   | 'Surging'
   /**
-   * With `guardRollouts`, the rollout of the pod's StatefulSet would never end: the StatefulSet would create a broken pod again from the
-   * old template. The operator therefore leaves this rollout to Kubernetes.
+   * The pod's StatefulSet has a broken pod that it would create again from the old template (see `comesBackOutdated`). With
+   * `guardRollouts`, the rollout would wait for that broken pod for ever. The operator therefore leaves this rollout to Kubernetes.
    */
   | 'Deadlocked';
 

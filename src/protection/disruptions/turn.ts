@@ -15,8 +15,9 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 const TURN_MS = 30_000;
 
 /**
- * Reads this pod's annotation that stores the pod-removal lock. Returns the UIDs of the pods that the lock's holder may remove: first the
- * pod for which the lock was taken, then any pods that are deleted with it. Empty if the annotation is missing or has expired.
+ * Reads the lock on removing pods, if it is stored in this pod's annotation. Returns the UIDs of the pods that the lock's holder may
+ * remove: first the pod for which the lock was taken, then any pods that are deleted with it. The pod that stores the lock need not be one
+ * of them. Empty if the annotation is missing or has expired.
  */
 export function turnOn({ metadata }: Pod, nowMs: number): string[] {
   const [uid = '', at = '', ...companions] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];

@@ -174,10 +174,10 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // A planned restart must not change the condition `Protected`:
-  // - In a cluster without findings, ignore the restarting safekeeper, so that the cluster stays protected.
-  // - In a cluster with findings, report that safekeeper as absent. The cluster then stays unprotected, even if the other findings
-  //   disappear with the deleted pod.
+  // A planned restart of a pod must not change the condition `Protected`, in either direction:
+  // - If the cluster had no findings, ignore the restarting safekeeper, so that the cluster stays protected.
+  // - If the cluster had findings, report the restarting safekeeper as absent. The earlier findings may be about the deleted pod, and
+  //   disappear with it. Without this report, the cluster would then look protected until the pod is back.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);

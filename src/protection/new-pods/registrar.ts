@@ -37,8 +37,8 @@ export type Registrations = Readonly<Partial<Record<Route, Registration | undefi
 const POLICY_RECHECK_MS = 60 * 60_000;
 
 /**
- * Configures how the API server treats one cluster's pods: which requests it sends to our webhook, and what the admission policy adds to a
- * new pod without calling the webhook.
+ * Configures how the API server treats one cluster's pods: which requests it sends to our webhook, and what our MutatingAdmissionPolicy
+ * adds to a new pod without calling the webhook.
  */
 export class Registrar {
   private readonly options: RegistrarOptions;
@@ -60,7 +60,8 @@ export class Registrar {
   }
 
   /**
-   * The object that should own the cluster's PodDisruptionBudget. The owner is looked up again whenever the budget was deleted or created,
+   * The object that should own the cluster's PodDisruptionBudget: the webhook's configuration, or else the operator's namespace. Kubernetes
+   * then deletes the budget when the operator is uninstalled. The owner is looked up again whenever the budget was deleted or created,
    * because the budget may have vanished together with its previous owner.
    */
   async ownerFor({ signal }: Round, { budgets, mayChange, registration }: Evidence) {
@@ -97,8 +98,8 @@ export class Registrar {
   }
 
   /**
-   * Updates the admission policy. A failure is only logged: without the policy, new pods merely have to wait for the
-   * webhook.
+   * Updates the MutatingAdmissionPolicy, which adds `restore` to new pods even while no operator runs. A failure is only logged, because
+   * the webhook still adds `restore` whenever an operator runs.
    */
   private async keepPolicy({ signal }: Round, evidence: Evidence, webhook: WebhookEndpoint, injects: boolean) {
     const { client, log } = this.options;

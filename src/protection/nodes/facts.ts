@@ -58,7 +58,11 @@ export interface Surroundings {
 
 /** All facts on which the replacement of one safekeeper's volume is decided. */
 export interface DiskFacts extends Surroundings {
-  /** The cluster and its pods. The caller must read the pods from the API server first, and `claim` afterwards. */
+  /**
+   * The cluster and its pods. The caller must read the pods from the API server first, and `claim` afterwards. The old and the new claim
+   * have the same name. In the other order, a pod that already runs on the new claim could be mistaken for a pod that still uses the old
+   * claim, and be deleted.
+   */
   readonly view: ClusterView;
   readonly id: number;
   readonly claim: Claim | undefined;

@@ -63,9 +63,9 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   if (decided === undefined) return decide(facts);
   if (claim === undefined || claim.metadata.uid !== decided.claimUid) return finish(facts, decided);
   const isIntact = claim.metadata.deletionTimestamp === undefined;
-  // If the safekeeper is back but its claim is already being deleted, go on with the replacement. The deletion cannot be undone, so the
-  // safekeeper would lose its disk at its next restart, at an unforeseeable time. It is safer to evict the pod as soon as the
-  // PodDisruptionBudget allows.
+  // If the safekeeper is back but its claim is already being deleted, go on with the replacement. The deletion cannot be undone: Kubernetes
+  // completes it as soon as the pod ends. If the operator stopped here, the safekeeper would lose its disk at its next restart, at an
+  // unforeseeable time. It is safer to evict the pod as soon as the PodDisruptionBudget allows.
   const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
   const objection = alive ?? whyNeeded(facts) ?? objectionOf(isIntact ? whyNotNow(facts, claim) : undefined);
   if (objection !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', ...objection };
@@ -136,9 +136,10 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
 }
 
 /**
- * The next step while the new pod is not scheduled: either wait, or change the stored decision so that it names the nodes to avoid
- * (`placeByNames`). After such a change, the pending pod lacks the node affinity for those names. A later step therefore deletes the pod,
- * and the workload creates a new pod, to which the webhook adds that affinity.
+ * The next step while the new pod is not scheduled. Usually the step is to wait. But `placeByNames` may find that the pod needs a node
+ * affinity that names the nodes to avoid, instead of a topology spread constraint. The step then stores that change in the decision. The
+ * pending pod lacks the affinity, so a later step deletes the pod. The workload then creates a new pod, to which the webhook adds the
+ * affinity.
  */
 function awaitNode(facts: DiskFacts, claim: Claim, decided: NewDisk): DiskStep {
   const placement = facts.operator === undefined ? undefined : placeByNames(facts, claim, decided);
@@ -290,8 +291,9 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 }
 
 /**
- * Whether the node is back without the disk, because a replaced or wiped machine has registered under the old node's name. Always false if
- * the node returned only after the decision to replace the volume. In that case the operator cancels the replacement.
+ * Whether the safekeeper's node is back without the disk, because a replaced or wiped machine has registered under the old node's name.
+ * Always false if the node returned only after the operator had decided to replace the volume. The operator then cancels the replacement,
+ * as it does for any node that is up.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;

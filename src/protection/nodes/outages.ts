@@ -210,8 +210,8 @@ function whileUp(
 }
 
 /**
- * Records in the outage whether the safekeeper has shown any sign of life. If the last search for such signs was inconclusive, or none has
- * run since the operator started, the previous result from the status is kept.
+ * Adds to the outage whether the safekeeper has shown any sign of life. If the last search for such signs was inconclusive, or none has run
+ * since the operator started, the previous result from the status is kept.
  */
 function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | undefined, nowMs: number): Outage {
   if (outage.state === 'Cordoned') return outage;

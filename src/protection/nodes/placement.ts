@@ -178,8 +178,8 @@ function volumeOf({ volumes }: DiskFacts, { spec }: Claim): PersistentVolume | u
 }
 
 /**
- * The nodes and zones that the new pod should avoid because other safekeepers occupy them. The safekeeper's own node
- * and zone are never avoided: staying there makes nothing worse, and a pod that keeps the old claim has to run there.
+ * The nodes and zones that the new pod should avoid because other safekeepers occupy them. The safekeeper's own node and zone are never
+ * avoided. Staying there makes nothing worse. Also, a pod that is created while the old claim still exists can run only there.
  */
 function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   const { view, id, nodes } = facts;

@@ -40,8 +40,9 @@ interface Others {
 const SETTLING_MS = 60_000;
 
 /**
- * Adds advice to each outage. The advice to give up a disk goes to only one safekeeper at a time. Another safekeeper's disk may still
- * return, with commits that the running safekeepers lack.
+ * Adds advice to each outage. The advice `GiveUpDisk` means to discard a disk although it may have the last copy of some commits. At most
+ * one safekeeper gets that advice at a time, because the disk of another safekeeper that is down may still return, with commits that the
+ * running safekeepers lack.
  */
 export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
   const mayGiveUp = isDeadlocked(view, all);
@@ -120,7 +121,8 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
     if (Math.abs(view.nowMs - Date.parse(earlierDisk(view, id)?.decidedAt ?? '')) < SETTLING_MS) return false;
     if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
-    // A pod whose `restore` is still running after `SETTLING_MS` also counts as stuck: `restore` is waiting for a safekeeper that is down.
+    // A pod whose `restore` is still running after `SETTLING_MS` is part of the deadlock too: `restore` is waiting for a safekeeper that is
+    // down.
     const isOld = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= SETTLING_MS;
     return isOld && restoreState(pod)?.running !== undefined;
   };

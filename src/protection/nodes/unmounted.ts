@@ -12,7 +12,10 @@ const BEFORE_ANY_ATTEMPT: ReadonlySet<string | undefined> = new Set([
   'PodInitializing',
 ]);
 
-/** Whether the kubelet has tried to start one of the pod's containers, and so has mounted the volumes. */
+/**
+ * Whether the kubelet has tried to start one of the pod's containers, and so has mounted the volumes. A container that has ended counts
+ * only if it started at `sinceMs` or later.
+ */
 export function hasMounted({ status }: Pod, sinceMs: number): boolean {
   return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].some(
     ({ state = {} }) =>

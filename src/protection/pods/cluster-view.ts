@@ -91,8 +91,9 @@ export function wasVerified(view: ClusterView, pod: Pod): boolean {
 }
 
 /**
- * Whether the pod is not ready, and no timeline depends on its safekeeper. Such a pod must not count toward the PodDisruptionBudget, or it
- * would block all evictions although the cluster can spare a safekeeper.
+ * Whether the pod is not ready, and no timeline depends on its safekeeper. Such a pod must not be counted when the operator computes the
+ * PodDisruptionBudget's `minAvailable`. If it were counted, it would use up the one disruption that the budget allows, and so block all
+ * evictions although the cluster can spare a safekeeper.
  */
 export function isUnreadySpare(view: ClusterView, pod: Pod): boolean {
   const id = idOf(view, pod);

@@ -20,7 +20,8 @@ const REPAIR_BYTES_MAX = 512 * 1024;
 
 /**
  * Updates the *identities*, which say which pod and which claim belong to each safekeeper id. The operator learns these facts from the
- * running safekeepers. An identity is kept as long as its safekeeper has a pod, or any timeline lacks a replica.
+ * running safekeepers. An identity is dropped only when all of the following hold: the status no longer lists the safekeeper, the
+ * safekeeper has no pod, and the cluster's condition `Ready` is true.
  */
 export function learnIdentities(
   before: readonly Identity[],
@@ -60,8 +61,9 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // Forget a stopped safekeeper's pod name or claim only if a running safekeeper has just started to use it. If the status already listed
-    // the same name or claim for both safekeepers, keep it for both. `identify` then cannot derive an id from that name or claim alone.
+    // Forget a stopped safekeeper's pod name or claim only if a running safekeeper has just started to use the same name or claim. If the
+    // status already listed that name or claim for the running safekeeper too, keep it for both safekeepers. `identify` then finds two
+    // matches, and so derives no id from that name or claim alone.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -97,8 +99,8 @@ function bytesOf(value: object): number {
 }
 
 /**
- * A person can write a safekeeper's id into an annotation of its pod, but a replacement pod will lack that annotation. So this function
- * stores the pod's name and claim in the status, to identify the replacement by them. Nobody knows what is on the pod's disk, so the
+ * If a person has written the safekeeper's id into an annotation of its pod, this function adds the pod's name and claim to the identity. A
+ * replacement pod will lack the annotation, but can then be identified by its name or claim. Nobody knows what is on the pod's disk, so the
  * safekeeper is assumed to have had timelines.
  */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {

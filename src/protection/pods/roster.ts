@@ -24,8 +24,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const ownId = idOf(view, pod);
   const own = identities.find(({ id }) => id === ownId);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
-  // If the operator was installed after a safekeeper was lost, the timelines may have a member that the operator has never seen. There are
-  // two signs of that: a timeline lists an unknown member, or fewer than three safekeepers are known to have had timelines.
+  // If a safekeeper was already down when the operator was installed, the timelines may have a member that the operator has never seen.
+  // There are two signs of that: a timeline lists an unknown member, or fewer than three safekeepers are known to have had timelines.
   const hasSeenMembers = !namesUnseenMember(view);
   const hasAllHolders = hasSeenMembers && holderCount >= USUAL_MEMBER_COUNT;
   const others = view.pods

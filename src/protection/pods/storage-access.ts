@@ -84,9 +84,9 @@ export function hasStorageAccess(pod: Pod): boolean {
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // If the pod's spec does not show the safekeeper's `--remote-storage`, assume that a person has configured `restore` correctly. The
-  // exception is a start script with several values for that flag. Release 0.2.0 of the operator gave `restore` the first of those values,
-  // which may be the wrong value.
+  // If the pod's spec does not show the safekeeper's `--remote-storage`, assume that a person has configured `restore` correctly. Do not
+  // assume that if the start script has several values for the flag. For such a script, release 0.2.0 of the operator gave `restore` the
+  // first value, which may not be the value that the safekeeper uses.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 

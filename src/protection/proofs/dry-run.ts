@@ -15,13 +15,15 @@ export type Admission =
    */
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
   /**
-   * The operator's webhook has not added `restore`, because it was not called or did not respond. `byPolicy` is set if the admission policy
-   * has added `restore` instead.
+   * The operator's webhook has not added `restore`, because it was not called or did not respond. `byPolicy` is set if our
+   * MutatingAdmissionPolicy has added `restore` instead.
    */
   | { readonly kind: 'NotInjected'; readonly byPolicy?: true }
   /**
-   * The pod was refused. `PodRefused`: for a reason other than `restore`. `RestoreRefused`: the same pod is admitted without `restore`.
-   * `NotAllowed`: the refusal may apply only to the operator's dry run, and not to the real pod.
+   * The pod was refused:
+   * - `PodRefused`: the cause is not the `restore` container.
+   * - `RestoreRefused`: the cause is the `restore` container, because the same pod is admitted without it.
+   * - `NotAllowed`: the refusal may apply only to the operator's dry run, and not to the real pod.
    */
   | {
       readonly kind: 'RestoreRefused' | 'PodRefused' | 'NotAllowed';

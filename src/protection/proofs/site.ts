@@ -17,8 +17,8 @@ export interface Site {
   /** The nodes of the cluster's pods. */
   readonly nodes: readonly Node[];
   /**
-   * All nodes of the Kubernetes cluster. Undefined if the new pod would fit on the old pod's node, because the list is then not needed.
-   * Also undefined if the list is longer than one page of the API server's response.
+   * All nodes of the Kubernetes cluster. They are listed only if the old pod is ready and the new pod would not fit on the old pod's node.
+   * Undefined otherwise, and also if the list is longer than one page of the API server's response.
    */
   readonly allNodes?: readonly Node[] | undefined;
   /** The new pod's claims, by name. */

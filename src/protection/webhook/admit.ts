@@ -86,7 +86,8 @@ function inject(view: ClusterView, pod: Pod, image: string, isDryRun: boolean, n
   const value = { ...annotations, [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod)) };
   const marks = [
     { op: 'add', path: '/metadata/annotations', value },
-    // Remove the label `verified`. A new pod can have it only because it was created from a copy of another pod.
+    // Remove the label `verified`, which says that the pod's safekeeper was seen with all its replicas. A new pod can have that label only
+    // because it was created from a copy of another pod.
     ...(podMarks.verified in labels
       ? [{ op: 'remove', path: `/metadata/labels/${podMarks.verified.replace('/', '~1')}` }]
       : []),

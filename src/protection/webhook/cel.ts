@@ -13,7 +13,7 @@ export class Computed {
 
 /**
  * A CEL expression for whether the pod has `restore`. It may miss a `restore` container that `findRestore` would recognize. That is
- * harmless: the only effect is that such a pod may have to wait for the webhook.
+ * harmless. With `failurePolicy: Fail`, such a pod merely cannot be created while the webhook is down, like a pod without `restore`.
  */
 export const HAS_RESTORE = some(
   'object.spec.initContainers',
