@@ -53,8 +53,9 @@ export interface Baseline extends History {
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
-   * The LSN at which two histories diverged. Set when a person chooses between them in a rescue. Only the latest choice is stored. Every
-   * other history that diverges at or before this LSN counts as given up.
+   * Set when a rescue or `force-donor` chooses the history with which the timeline goes on. The value is the LSN at which the choice
+   * applies: where two conflicting histories diverge, where the chosen replica's WAL ends, or where the seeds begin. Only the latest choice
+   * is stored. Every other history that diverges from the chosen one at or before this LSN counts as given up.
    */
   readonly decidedLsn?: Lsn | undefined;
   /**
@@ -64,8 +65,8 @@ export interface Baseline extends History {
   readonly resumedTerm?: Term | undefined;
   /**
    * The furthest known end of the WAL that rescues have given up. Safekeepers may still report a `peer_horizon_lsn` that refers to that
-   * WAL. The field becomes 0 once every member reports a `peer_horizon_lsn` from the WAL after the rescue. If the field is absent after a
-   * rescue, the safekeepers' values may still be outdated.
+   * WAL. The field becomes 0 once every member reports a `peer_horizon_lsn` from the WAL after the rescue. After a rescue, only the value 0
+   * means that `peer_horizon_lsn` can be trusted again. An absent field does not mean that.
    */
   readonly oldHorizonLsn?: Lsn | undefined;
   /**
@@ -160,9 +161,9 @@ export function followPageserver(
   if (next === undefined) return known;
   const ends = (known.conflict ?? []).map(({ lsn }) => lsn);
   const contested = ends.reduce((sum, end) => sum + end - known.endLsn, lostBeforeConflict(known, ends));
-  // `replacedBytes` usually counts only WAL between the baseline's start and its end. But say that the baseline starts at 0/500, and the
-  // WAL of the new history (`next`) ends at 0/300. The WAL from 0/300 to 0/500 is then counted as well, except for the part that the
-  // pageserver still has.
+  // Find `forkLsn`, the LSN from which the baseline's commits are lost. Usually it lies between the baseline's start and its end. But it is
+  // earlier if the new history (`next`) ends before the baseline starts. Say that the baseline starts at 0/500, and `next` ends at 0/300.
+  // The WAL from 0/300 to 0/500 then counts as lost too, except for the part that the pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const forkLsn = maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
   const span = forkLsn < known.startLsn ? known.replacedSpan : replacedSpanOf(known, forkLsn);
@@ -171,7 +172,7 @@ export function followPageserver(
     generation: known.generation,
     rescue: known.rescue,
     replacedBytes: (known.replacedBytes ?? contested) + maxLsn(known.endLsn, known.owedLsn ?? INVALID_LSN) - forkLsn,
-    // A third history may diverge earlier than the second did.
+    // If an earlier loss is still noted, `span` describes that loss. The present loss may begin at a lower LSN, so keep the lower start.
     replacedSpan: span === undefined ? undefined : { ...span, fromLsn: minLsn(span.fromLsn, forkLsn) },
   };
 }
@@ -220,7 +221,8 @@ export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]
     return known;
   const endLsn = all
     .filter((log) => beginsEarlier(log, known))
-    // Treat all of the old replica's WAL as committed. A safekeeper saves its commit position only every five minutes.
+    // Treat all of the old replica's WAL as committed. The replica's own commit position may be too low, because a safekeeper saves that
+    // position only every five minutes.
     .map((log) => historyOf({ ...log, commitLsn: log.flushLsn }))
     .filter((old) => all.some((log) => hasWal(log) && beginsLater(log, old)))
     .reduce((far, old) => maxLsn(far, old.endLsn), known.startLsn);
@@ -282,8 +284,9 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // A segment is uploaded as a whole only once it is full. So when a person gives up WAL, distrust remote storage only if that WAL includes
-  // the end of a segment. Distrusting remote storage without need would keep a later rescue from using the WAL there.
+  // When a person gives up WAL, distrust remote storage only if that WAL includes the end of a segment. Safekeepers upload a whole segment
+  // only once it is full, so otherwise no whole segment there contains the WAL that was given up. Distrusting remote storage without need
+  // would keep a later rescue from using the WAL there.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
@@ -296,9 +299,11 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, gi
 }
 
 /**
- * The value of `replacedSpan` when the commits of `known` after `fromLsn` turn out to be lost or in doubt. Whoever notes the loss passes
- * that LSN, because it cannot be derived from `replacedBytes`, which may also count commits after the baseline's end. If an earlier loss
- * still awaits a person's decision, its span stays.
+ * The value of `replacedSpan` when the commits of `known` after `fromLsn` turn out to be lost or in doubt. If an earlier loss still awaits
+ * a person's decision, the span of that earlier loss is returned instead.
+ *
+ * The caller has to pass `fromLsn`. Subtracting `replacedBytes` from the baseline's end would not give that LSN, because `replacedBytes`
+ * may also count commits after the baseline's end.
  */
 export function replacedSpanOf(known: Baseline, fromLsn: Lsn): ReplacedSpan | undefined {
   if ((known.replacedBytes ?? known.conflict) !== undefined) return known.replacedSpan;

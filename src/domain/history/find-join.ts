@@ -35,9 +35,9 @@ export async function searchJoin(
     const join = await findJoin(probe, forkLsn, lowestLsn);
     if (join.kind === 'Unknown') result = join;
     if (join.kind !== 'Joined') continue;
-    // With several shards, report the fork as the LSN of the join, because only the WAL up to the fork is known to be unmixed. The search
-    // has seen only the commits of the first shard, because no other shard reports commits. Another shard may have switched to the new
-    // history earlier, even at the fork itself.
+    // With several shards, report the join at `forkLsn`, where the two histories diverge. Only the WAL up to that LSN is known to be of one
+    // history on all shards. The search has seen only the commits of the first shard, because no other shard reports commits. Another shard
+    // may have switched to the new history earlier than the first, even at `forkLsn` itself.
     if (isSharded === true || join.lsn === forkLsn) return { kind: 'Joined', forkLsn, lsn: forkLsn };
     return { kind: 'Joined', forkLsn, lsn: await findLastOldCommit(probe, join.lsn, lowestLsn) };
   }
@@ -45,8 +45,9 @@ export async function searchJoin(
 }
 
 /**
- * Checks one fork for a join. `position` is the pageserver's position. Without a join, the pageserver and the replica have the same first
- * commit after `forkLsn`. So there is a join in two cases:
+ * Checks whether the pageserver has joined two histories that diverge at `forkLsn`: an old history, and the replica's. `position` is the
+ * pageserver's position. Without a join, the pageserver and the replica have the same first commit after `forkLsn`. So there is a join in
+ * two cases:
  * - The replica lacks the pageserver's first commit, which must then be from the old history. The result's `lsn` is the end of that commit.
  * - The replica has an earlier commit after the fork, which the pageserver lacks. The result's `lsn` is `forkLsn`.
  */
@@ -56,9 +57,9 @@ async function findJoin(probe: JoinProbe, forkLsn: Lsn, position: Lsn): Promise<
   const first = await probe.hasCommit(firstLsn);
   if (first.continuity === 'Unknown') return { kind: 'Unknown' };
   if (first.continuity === 'No') return { kind: 'Joined', forkLsn, lsn: firstLsn };
-  // The pageserver's first commit after the fork is on the replica too, so the pageserver has read no commit of an old history there. But
-  // the pageserver may have read other records of an old history. If the replica has a commit in place of those records, the pageserver has
-  // skipped that commit.
+  // The replica has the pageserver's first commit after `forkLsn`, so the pageserver has read no commit of an old history. But between
+  // `forkLsn` and that first commit, the pageserver may have read other WAL records of an old history. If the replica has a commit in that
+  // range, the pageserver has missed the replica's commit, and so has joined the two histories after all.
   const skippedUs = await probe.replicaTimeBetween(forkLsn, first.lsn);
   const isSkipped = skippedUs !== undefined && skippedUs > ((await probe.timeAt(alignDown(forkLsn))) ?? 0n);
   return isSkipped ? { kind: 'Joined', forkLsn, lsn: forkLsn } : { kind: 'OneHistory' };

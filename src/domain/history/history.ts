@@ -56,8 +56,8 @@ export interface Relation {
  */
 export const PAGE_HEADER_BYTES_MAX = 40n;
 /**
- * How many terms a history keeps. The number is small, because each term costs memory for every timeline. If a log diverged from the
- * history before the oldest kept term, the term of the log's last record still shows that the log differs.
+ * How many entries of a term history are kept in `History.terms`. The number is small, because each entry costs memory for every timeline.
+ * A log that diverged before the oldest kept entry is still recognized as another history, by the term of the log's last WAL record.
  */
 export const TERMS_MAX = 4;
 
@@ -82,13 +82,13 @@ export function relate(history: History, log: Log): Relation {
 
 /**
  * Two logs that diverge at `lsn`, and that both have commits after that LSN. `own` and `other` each describe one log: `own.term` wrote the
- * log's first record after the fork, and `own.lsn` is where the log's commits end. The same goes for `other`.
+ * log's first record after `lsn`, and `own.lsn` is where the log's commits end. The same goes for `other`.
  */
 export interface Fork {
   readonly lsn: Lsn;
   readonly own: TermLsn;
   readonly other: TermLsn;
-  /** A fingerprint that only the `own` log matches. It is set only if the same term wrote both logs after the fork. */
+  /** A fingerprint that only the `own` log matches. It is set only if the same term wrote both logs after `lsn`. */
   readonly fingerprint?: Fingerprint | undefined;
 }
 
@@ -112,10 +112,10 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 }
 
 /**
- * Finds the fork if a compute has begun the timeline again on an empty replica (`log`), while the original history also went on. The log
- * and the history diverge at the LSN at which the log begins. Undefined unless both have commits after that LSN. In the result, `own`
- * describes the history, and `other` the log. The two may have the same term, because a compute on empty replicas counts its terms from 1
- * again.
+ * Finds where `log` diverges from `history` in this case: a compute has begun the timeline again on an empty replica (`log`), while the
+ * original history also went on. The two then diverge at the LSN at which the log begins. Undefined unless both have commits after that
+ * LSN. In the result, `own` describes the history, and `other` the log. The two may have the same term, because a compute on empty replicas
+ * counts its terms from 1 again.
  */
 export function forkAtBeginning(history: History, log: Log): Fork | undefined {
   const [lsn, endLsn] = [beginOf(log), minLsn(log.commitLsn, log.flushLsn)];
@@ -229,8 +229,10 @@ function beginOf({ termHistory }: Log): Lsn {
  * The rebuilt replica then reports only term 7, from 0/100. This function replaces that first entry with the terms that `history` has for
  * the same WAL.
  *
- * A log counts as rebuilt if its first term is at least the last term of `history`, and its next term is so high that a fence could have
- * set it.
+ * A log counts as rebuilt if both of these hold:
+ * - Its first term is at least the last term of `history`.
+ * - Its second term, or its current term if it has no second, is far enough above the first to come from a fence. That is a sign of
+ *   `snapshot`, which gives the replica a fence's term.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;

@@ -14,9 +14,11 @@ import type { Ingested } from './ingested.ts';
 const SEARCHED_ELECTIONS_MAX = 4;
 
 /**
- * The LSNs at which to search for a join, lowest first. Each is an LSN at which the log may diverge from an old history (0/300 in the
- * example above). The pageserver may have read that old history beyond this LSN. A search is needed because the pageserver's last commit
- * matches the log even after a join. Empty if nothing suggests that the log has replaced another history.
+ * The LSNs at which to search for a join, lowest first. Empty if nothing suggests that the log has replaced another history.
+ *
+ * Each is an LSN at which the log may diverge from an old history. Say that the replicas were rolled back to 0/300, and a new compute wrote
+ * the log from there on. The result is then 0/300, because the pageserver may have read the old history beyond 0/300 before it went on with
+ * the log. Comparing only the pageserver's last commit would not reveal that, because that commit matches the log even after a join.
  */
 export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingested: Ingested): Lsn[] {
   const relation = baseline === undefined ? undefined : relate(baseline, log);
@@ -44,9 +46,12 @@ export function unseenForkOf(baseline: Baseline | undefined, log: Log, ingested?
 }
 
 /**
- * Like {@link unseenForkOf}, but also with the later terms that fit its description. The operator may have missed several elections: an
- * ordinary one, and then the one on outdated replicas. A search at the ordinary election would find only WAL that both histories share.
- * Besides the first LSN, only the latest few are returned, because each costs a search.
+ * The LSNs at which computes may have begun to overwrite commits that the operator never saw on any replica, lowest first. Each is the
+ * start of one of the log's terms. {@link unseenForkOf} returns only the first of these LSNs, and has an example.
+ *
+ * The later LSNs matter if the operator has missed several elections, such as an ordinary one and then one on outdated replicas. A search
+ * for a join at the ordinary election would find only WAL that both histories share. Each LSN costs one search, so only the first LSN and
+ * the latest few are returned.
  */
 function unseenForksOf(baseline: Baseline | undefined, log: Log, ingested?: Ingested): Lsn[] {
   const reachedLsn = maxLsn(ingested?.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
@@ -66,9 +71,10 @@ function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] 
 }
 
 /**
- * Returns a possible fork if the operator has tried in vain to check the baseline's fingerprint on the log. That happens, for example, if
- * the safekeeper has removed the fingerprinted WAL. The result is the start of the term that wrote that WAL. Rolled-back replicas can elect
- * a second compute in the same term, and only the fingerprint would have revealed that.
+ * If the operator has tried in vain to check the baseline's fingerprint on the log, returns an LSN at which the log may diverge from the
+ * baseline. The check fails, for example, if the safekeeper has removed the fingerprinted WAL. The result is the start of the term that
+ * wrote that WAL. Rolled-back replicas may have elected a second compute in that same term, and only the fingerprint would have revealed
+ * the second compute's WAL.
  */
 function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log): Lsn | undefined {
   if (fingerprint === undefined || fingerprints === undefined) return undefined;
@@ -78,16 +84,17 @@ function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log
 }
 
 /**
- * The LSNs at which the log may diverge from an old history. They are derived from what the baseline still stores of that old history after
- * switching to the log's history. Two histories always diverge at the start of a term, so the LSNs are looked up in the log's term history.
+ * The LSNs at which the log may diverge from an old history that the log's history has replaced. The baseline has already switched to the
+ * log's history, so only its fields about the loss still describe the old history. Two histories always diverge at the start of a term, so
+ * the LSNs are looked up in the log's term history.
  */
 function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Baseline, { termHistory = [] }: Log) {
   const replacedLsn = replacedSpan?.fromLsn ?? (replacedBytes === undefined ? undefined : startLsn);
-  // If the lost commits lay after the baseline's end, `replacedSpan` begins before the LSN at which the histories diverge. So take the
-  // start of the log's first term that begins at or after `replacedLsn`.
+  // Take the start of the log's first term that begins at or after `replacedLsn`. `replacedLsn` itself may be too early: if the lost
+  // commits lay after the baseline's end, `replacedSpan` begins before the LSN at which the histories diverge.
   const electedLsn = termHistory.find(({ lsn }) => replacedLsn !== undefined && lsn >= replacedLsn)?.lsn;
-  // That term may also stem from an ordinary election that the operator has missed. So take the next few terms after the old baseline's
-  // end too.
+  // The term that begins at `electedLsn` may come from an ordinary election that the operator has missed. The histories then diverge only
+  // at a later term. So also take the first few terms that begin at or after the old baseline's end.
   const unseenFromLsn = replacedSpan?.untilLsn ?? replacedLsn;
   const unseen = termHistory.flatMap(({ lsn }) => (unseenFromLsn !== undefined && lsn >= unseenFromLsn ? lsn : []));
   // `joinedLsn` is either the LSN at which the histories diverge, or the end of a later commit of the old history. To cover the second
@@ -120,8 +127,8 @@ export function withJoin(
     const { join } = log.sharedCommit ?? {};
     if (join?.kind !== 'Joined' || isRefuted(join.lsn)) continue;
     const known = next ?? baselineFrom(log, 0);
-    // The replicas lack the old history's commits after the fork, so note those commits as lost, unless a loss or a conflict is already
-    // noted. The commits stay lost even if a crash of the pageserver undoes the join.
+    // The replicas lack the old history's commits after `join.forkLsn`, so note those commits as lost, unless a loss or a conflict is
+    // already noted. The commits stay lost even if a crash of the pageserver undoes the join.
     const isNews = (known.replacedBytes ?? known.conflict) === undefined && join.lsn > join.forkLsn;
     const replacedBytes = maxLsn(join.lsn, known.owedLsn ?? INVALID_LSN) - join.forkLsn;
     const replacedSpan = replacedSpanOf(known, join.forkLsn);

@@ -17,7 +17,9 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
   const statuses = answersOf(observation).map(({ status }) => status);
   if (withOldHorizons(baseline, statuses).oldHorizonLsn === INVALID_LSN) return observation;
   const logs = statuses.filter((status) => relate(baseline, status).kind !== 'Other');
-  // Count all WAL of the most advanced replica, and not only its commits: a safekeeper that restarts forgets its last commit position.
+  // For the most advanced replica, use the end of its WAL instead of its commit position. That position may be too low, because a
+  // safekeeper that restarts forgets its latest commit position. A valid `peer_horizon_lsn` would then be mistaken for one from before the
+  // rescue.
   const ends = [...logs.map(({ commitLsn }) => commitLsn), latestOf(logs)?.flushLsn ?? INVALID_LSN];
   const furthest = ends.reduce(maxLsn, baseline.endLsn);
   const clean = (status: ReplicaStatus) =>

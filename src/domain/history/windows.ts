@@ -89,8 +89,8 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
  * If a replica's WAL differs from its peers' WAL, the cause is either damage or a second history. Returns true for damage. This test is
  * used when the checksums of the replica's WAL records cannot be read. The replica counts as damaged if both of these hold:
  * - At least two other replicas have the same digest, and that digest does not contradict the baseline.
- * - At an earlier read, the replica was not hollow, and already had commits of the term that wrote the differing WAL. For a second history,
- *   another compute must then have been elected in that same term, which is possible only if a majority has forgotten its votes.
+ * - At an earlier read, the replica was not hollow, and already had commits of the term that wrote the differing WAL. A second history is
+ *   then unlikely: it would need a second compute in that same term, which can be elected only if a majority has forgotten its votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>
@@ -109,8 +109,9 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
   if (baseline === undefined) return false;
   const before = recorded.get(id);
   if (before?.isHollow === true || committedEnd(status) > baseline.endLsn) return true;
-  // A new replica may end exactly at the baseline's end, as the copy of an idle timeline does. Such a replica counts as changed, and so is
-  // hashed, only if the baseline has a fingerprint to compare it with.
+  // A replica without a stored position (`before`) normally counts as changed, so that its WAL is hashed. The exception is a replica that
+  // ends exactly at the baseline's end, as the copy of an idle timeline does. Such a replica is hashed only if the baseline has a
+  // fingerprint to compare it with.
   return before === undefined
     ? baseline.fingerprint !== undefined || status.flushLsn !== baseline.endLsn
     : before.flushLsn !== status.flushLsn;

@@ -32,14 +32,15 @@ const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
  * which the two histories diverge. Undefined if there is no new conflict.
  *
  * Say that some replicas contradict the baseline, and their history was written in a later term than the baseline's. Normally this is no
- * conflict, and those replicas merely count as hollow. Their WAL is still safe from repairs: it was committed, so a majority of the members
- * has had it, which leaves too few witnesses for a repair. The later history does count as a conflict in two cases:
+ * conflict, and those replicas merely count as hollow. No repair can destroy their WAL. That WAL was committed, so it has reached a
+ * majority of the members. Those members count as hollow, which leaves too few witnesses for a repair. The later history does count as a
+ * conflict in two cases:
  * - There are enough witnesses for a repair after all (`mayRepair`).
  * - The pageserver seems to have read the later history: the pageserver's position is at the end of that history, and before the end of the
  *   baseline.
  *
- * If Neon has already replaced one history by another (`replacedBytes`), only the second case counts. That case is then checked for the
- * replaced history too, because a crash can take the pageserver back to the replaced history.
+ * If Neon has already replaced one history by another (`replacedBytes`), only the second case counts. The second case then also applies to
+ * a replica with the replaced history, even though its term is older, because a crash can take the pageserver back to that history.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -127,8 +128,9 @@ function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Inges
 }
 
 /**
- * Whether the pageserver may have followed another history than that of `survivor`, the replica that a rescue would keep. `logs` are the
- * replicas that it could have read. That is possible only while the pageserver's position is before the survivor's last commit.
+ * Whether the pageserver may have read another history than that of `survivor`, the replica that a rescue would keep. `logs` are the
+ * replicas from which the pageserver could have read. The result is always false once the pageserver has reached the survivor's commit
+ * position.
  */
 export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: Ingested): boolean {
   const { highestLsn } = ingested;
@@ -158,10 +160,14 @@ function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Lo
 }
 
 /**
- * Whether a person has already chosen between the two histories that diverge at `fork`. A decision covers every fork before its LSN
- * (`decidedLsn`), and usually a fork exactly at that LSN too. A fork exactly at that LSN is not covered if both histories fit the baseline,
- * and were written in later terms than the baseline's. Two computes that were elected after the decision have then caused a new conflict at
- * the same LSN. `isExposed` says that one of the two histories contradicts the baseline.
+ * Whether a person has already chosen between the two histories that diverge at `fork.lsn`. Say that the last choice was made at 0/300
+ * (`decidedLsn`).
+ * - If the histories diverge before 0/300, that choice covers them. If they diverge after 0/300, it does not.
+ * - If they diverge exactly at 0/300, the choice usually covers them too. The exception is a new conflict at the same LSN, caused by two
+ *   computes that were elected after the choice. Both histories then fit the baseline, and both were written in later terms than the
+ *   baseline's.
+ *
+ * `isExposed` says that one of the two histories contradicts the baseline.
  */
 function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
   if (known?.decidedLsn === undefined) return false;
@@ -174,7 +180,8 @@ function cutBack(
   { lsn: endLsn, own, other, fingerprint }: Fork,
   logs: readonly [Log, ...Log[]],
 ): Baseline {
-  // If the log begins at the fork, its term history lacks the terms before the fork. Take those terms from the baseline.
+  // If the first log begins only at `endLsn`, where the histories diverge, its term history lacks the earlier terms. Take those terms from
+  // the baseline.
   const terms = beginsLater(logs[0], known)
     ? known.terms.filter((each) => each.lsn < endLsn)
     : baselineFrom({ ...logs[0], commitLsn: endLsn }, 0).terms;
@@ -192,8 +199,8 @@ function cutBack(
 }
 
 /**
- * Whether the log has commits that conflict with the baseline, and the baseline's history overrules them. False if a person has already
- * given those commits up. The baseline's history overrules the log in two cases:
+ * Whether the log has commits that conflict with the baseline, and Neon's rules for terms and elections favor the baseline's history over
+ * the log. False if a person has already given those commits up. The baseline's history is favored in two cases:
  * - Where the two histories diverge, the baseline's WAL was written in a later term than the log's.
  * - In an election, a replica with the baseline's WAL would count as more advanced than the log.
  */

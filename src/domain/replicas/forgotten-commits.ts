@@ -27,12 +27,12 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // The safekeepers' reports (`told`) can raise the owed LSN. If the pageserver's position is unknown, the reason decides whether they
-  // count:
-  // - If `spec.pageservers` is not set, the reports are ignored. Otherwise the replicas would stay hollow until a rescue, and no rescue can
-  //   run without that setting.
-  // - If a pageserver merely has not responded yet, the reports count. A waiting compute starts as soon as that pageserver is back, and
-  //   could overwrite the lost commits before the operator has read the pageserver's position.
+  // `told` has the furthest commit that each safekeeper knows of. These LSNs normally count together with the pageserver's position. If
+  // that position is unknown, there are two cases:
+  // - If `spec.pageservers` is not set, `told` is ignored. Otherwise the replicas would stay hollow until a rescue, and no rescue can run
+  //   without that setting.
+  // - If a pageserver merely has not responded yet, `told` counts. A waiting compute starts as soon as that pageserver is back, and could
+  //   overwrite the lost commits before the operator has read the pageserver's position.
   const shown = ingested === undefined && !hasPageservers ? [] : [ingested?.highestLsn ?? INVALID_LSN, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
@@ -60,7 +60,8 @@ export function knownCommit({ commitLsn, peerHorizonLsn, compute }: ReplicaStatu
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnyUnseen = replicas.some(({ status }) => status === undefined);
   const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnyUnseen ? shownLsn : INVALID_LSN);
-  // A hollow replica that may have other WAL in place of the owed commits does not count as reaching the LSN.
+  // Do not clear `owedLsn` because of a hollow replica on which a new compute may have overwritten the missing commits. Such a replica may
+  // reach `owedLsn` with different WAL.
   const counted = replicas.filter(
     ({ state, status }) => state !== 'Hollow' || status === undefined || unseenForkOf(known, status) === undefined,
   );
@@ -102,8 +103,9 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term from before the commits were lost. If the baseline has an owed LSN and a compute is streaming, the result is the baseline's
- * term. Otherwise it is undefined, and the caller uses the terms that are stored for the replicas.
+ * The last term from before the replicas lost their commits. The result is the baseline's term if a compute is streaming, and the baseline
+ * knows of a commit that no replica reaches (`owedLsn`). Otherwise the result is undefined, and the caller uses the terms that are stored
+ * for the replicas.
  *
  * The replicas' stored terms are unreliable while a compute streams. Say that some members were unreachable, and elected the compute as
  * soon as they returned. The operator has then read those members only after the election, and has stored terms from after the loss.

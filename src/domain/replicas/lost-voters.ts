@@ -6,8 +6,9 @@ import { isUnheard, isWitness, type Replica } from './replica-state.ts';
 
 /**
  * Marks the witnesses as hollow if the last compute's term begins after the end of every remaining replica. Say that the term begins at
- * 0/400, and all replicas end at 0/300. The replicas that elected the compute had WAL up to 0/400, so that WAL was lost. Marking the
- * witnesses prevents a recovery, whose fence would make the compute panic. The compute may have the last copy of some commits.
+ * 0/400, and all replicas end at 0/300. The replicas that elected the compute had WAL up to 0/400, so that WAL was lost. Without witnesses,
+ * no recovery begins, and so no fence is raised. A fence would make the compute panic, and the compute may have the last copy of some
+ * commits.
  *
  * The rule applies even if no safekeeper reports a connected compute. A compute that cannot read the WAL which a replica needs drops its
  * connection at once, so the safekeeper hardly ever lists that compute.

@@ -56,16 +56,16 @@ function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested):
 
 /**
  * Whether the pageserver may have appended this replica's WAL to WAL of another history, because the search for such a join (see
- * history/joined.ts) was inconclusive. {@link awaitsPageserver} cannot rule out a join, because the two facts that it accepts as proof are
- * true after a join too.
+ * history/joined.ts) was inconclusive. {@link awaitsPageserver} cannot rule out a join. It trusts a replica if the replica has the
+ * pageserver's last commit, or if the pageserver has advanced, and both are true after a join too.
  */
 export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined): boolean {
   return ingested?.shortfall !== undefined && status?.sharedCommit?.join?.kind === 'Unknown';
 }
 
 /**
- * Whether the replica must count as hollow because a new compute may have overwritten commits on it. `unseenForkOf` raises that suspicion,
- * and the replica is then compared with the pageserver's last commit:
+ * Whether the replica must count as hollow because a new compute may have overwritten commits on it. That is suspected if the replica has a
+ * new term which begins before a known commit (`unseenForkOf`). A suspected replica is compared with the pageserver's last commit:
  * - If the replica has that commit, it is not hollow. If it has different WAL there, it is hollow.
  * - If the comparison is inconclusive, the replica is hollow only if all replicas were once found behind the pageserver (`shortfall`).
  *   Otherwise the members were merely unreachable, and probably have their original WAL.
@@ -77,8 +77,8 @@ function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undef
 }
 
 /**
- * Marks a witness as hollow until its WAL is proven to continue the pageserver's WAL. That proof is needed if a compute has refilled the
- * witness after a loss, or if a new compute may have overwritten commits on the witness.
+ * Marks a witness as hollow until its WAL is proven to continue the pageserver's WAL. That proof is needed if a compute has sent the
+ * witness its WAL again after a loss, or if a new compute may have overwritten commits on the witness.
  */
 export function judgeByShortfall(
   baseline: Baseline | undefined,

@@ -92,8 +92,9 @@ export function planRefill(
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
-    // Raise only one fence for each start of the safekeeper's process. If that fence has not helped, another one would
-    // not either.
+    // The fence is raised already. Wait one grace period for the compute to send the WAL, and then give up: if this fence has not helped,
+    // another one would not either. A new fence is raised only if `chooseFence` makes one, as it does after a restart of the hollow
+    // replica's safekeeper.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
   // When the fence may be raised depends on whether the hollow replica can vote:

@@ -43,8 +43,9 @@ export interface MemberFacts {
    */
   readonly needsSeeds: boolean;
   /**
-   * Whether a rescue with seeds has begun and not ended. The fact is stored apart from the rescue, because the rescue is lost if somebody
-   * deletes the SafekeeperTimeline, while the members that it has excluded go on responding "deleted".
+   * Whether a rescue with seeds has begun and not ended. The rescue's own state says that too, but that state is lost if somebody deletes
+   * the SafekeeperTimeline. The operator still needs the fact then, because the members that the rescue has excluded go on responding
+   * "deleted".
    */
   readonly isHalfSeeded: boolean;
   /**
@@ -249,9 +250,11 @@ function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
 
 /**
  * Raises the stored commit position of a hollow replica to `owedLsn`, so that the replica stays hollow until its WAL reaches that LSN.
- * `owedLsn` is a committed LSN after the baseline's end, usually the pageserver's position. The position is raised only if the replica's
- * WAL reaches the baseline's end. If a person has given up the missing WAL with `force-donor`, a raised position is lowered to the
- * baseline's end again.
+ * `owedLsn` is a committed LSN after the baseline's end, usually the pageserver's position. Say that the baseline ends at 0/300, and
+ * `owedLsn` is 0/400. A hollow replica whose WAL reaches 0/300 then gets the commit position 0/400. A replica with less WAL keeps its
+ * stored position.
+ *
+ * If a person has given up the missing WAL with `force-donor`, a position that was raised to 0/400 is lowered to 0/300 again.
  */
 function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
   if (!('term' in known)) return known;

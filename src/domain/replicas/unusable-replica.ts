@@ -84,9 +84,9 @@ function repairOf(
 }
 
 /**
- * Whether the hollow replica's safekeeper may be missing from the compute's list of safekeepers. The compute then advances
- * `peer_horizon_lsn` without waiting for that safekeeper, so every new copy there looks hollow again at the next commit. This is checked
- * only without generations, because with generations the membership configuration names the members.
+ * Whether the hollow replica's safekeeper may be missing from the compute's list of safekeepers. A repair does not help then. The compute
+ * advances `peer_horizon_lsn` without waiting for that safekeeper, so at the next commit the new copy ends before `peer_horizon_lsn`, and
+ * looks hollow again. This is checked only without generations, because with generations the membership configuration names the members.
  */
 function leftOut(
   hollow: Replica,
