@@ -160,8 +160,9 @@ export function withMissingBranchPoint(
   const endLsn = members.map(({ flushLsn }) => flushLsn).reduce(maxLsn, INVALID_LSN);
   const pointLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, INVALID_LSN);
   if (endLsn === INVALID_LSN || pointLsn <= endLsn) return undefined;
-  // If a compute is streaming, count the missing WAL as replaced instead of extending the baseline. The baseline already has that compute's
-  // term. With an extended baseline, the compute's next WAL would therefore be mistaken for the missing WAL.
+  // If a compute is streaming, note the missing WAL as lost (`replacedBytes`) instead of extending the baseline. The baseline already has
+  // that compute's term, so an extended baseline would claim that this compute wrote the WAL up to the branch point. The compute's next WAL
+  // would then be mistaken for the missing WAL.
   const hasGoneOn = members.some(({ compute }) => compute === 'Streaming');
   return hasGoneOn ? { ...baseline, replacedBytes: pointLsn - endLsn } : { ...baseline, endLsn: pointLsn };
 }

@@ -30,7 +30,8 @@ export function branchPointOf(
   const soundLsn = minLsn(lowestLsn, baseline?.joinedLsn ?? lowestLsn);
   if (lowestLsn === highestLsn) return soundLsn;
   const span = baseline?.replacedSpan;
-  // If WAL was replaced several times, `replacedSpan` describes only the first time. `replacedEndLsn` covers the other times too.
+  // Find the end of all WAL that other histories have replaced. If that happened several times, `replacedSpan` describes only the first
+  // replacement, whereas `replacedEndLsn` covers the later ones too.
   const oldEndLsn = maxLsn(span?.untilLsn ?? INVALID_LSN, baseline?.replacedEndLsn ?? INVALID_LSN);
   const isLeftBehind = rescue?.phase === 'Resuming' && lowestLsn <= (rescue.pageserverLsn ?? rescue.lsn);
   const bounds = [

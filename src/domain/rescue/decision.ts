@@ -15,9 +15,12 @@ import { isUnproven } from './source.ts';
 // Parses a person's decision about a rescue, and compares it with the plan. Also says when a rescue may begin without a person.
 
 /**
- * The parsed value of the annotation `safekeeper.dev/rescue`. To begin a rescue, the value has the form
- * `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`. Otherwise it is `ID` and a word from {@link ORDERS}, such as `cancel`. `ID` is
- * the plan's id, a hash that also covers the value of `timeline`. `keep` is the LSN at which the plan, as the person saw it, goes on.
+ * The parsed value of the annotation `safekeeper.dev/rescue`. The value has one of two forms:
+ * - `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated` begins a rescue. `keep` is the LSN up to which WAL is kept, according to the
+ *   plan that the person was shown.
+ * - `ID` and a word from {@link ORDERS}, such as `cancel`, gives any other order.
+ *
+ * `ID` is the plan's id. That id is a hash which includes the timeline's id, so it is valid for no other timeline.
  */
 export interface RescueDecision {
   readonly id: string;
@@ -85,7 +88,9 @@ export function judgeDecision(
 ): 'Decided' | 'Open' | 'Void' {
   if (order !== 'Begin' || plan.refusal !== undefined || plan.absent.some((each) => !gone.includes(String(each))))
     return 'Open';
-  // A plan keeps its id when more WAL turns up, and also if that WAL is lost again. So only `keep` says how much the person has been shown.
+  // Check that the plan keeps at least as much WAL as the person was shown (`keep`). The plan's id does not prove that. Say that a plan
+  // keeps the WAL up to 0/300, then WAL up to 0/400 turns up, and the person agrees. If that WAL is lost again, the plan is back at 0/300,
+  // and has had the same id all the time.
   const shownLsn = keep === undefined ? plan.keepLsn : parseLsn(keep);
   const isKept = shownLsn !== undefined && plan.keepLsn <= shownLsn && shownLsn <= plan.lsn;
   if (id !== plan.id || timeline !== timelineId || !isKept) return 'Void';

@@ -42,19 +42,21 @@ export const REFILL_STALL_MS = 5_000;
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
-  // If a compute has replaced known WAL, the baseline already describes that compute's history. `followed` lists the replicas whose WAL
-  // continues this baseline. Their last terms are not foreign, so `contradicts` below skips these terms, even in a replica that has the
-  // replaced history.
+  // If a compute has replaced known WAL, the baseline has already switched to that compute's history. `followed` lists the replicas that
+  // have this new history. The computes that wrote their last WAL are not suspected. So `contradicts` below ignores any replica whose last
+  // WAL has one of those terms, even if that replica has the replaced history.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
-  // After a crash, the pageserver can return to the replaced history, by reading it from a disk that still has it.
+  // `hasReturned` detects that the pageserver has gone back to a history that a compute had replaced. That can happen after a crash of the
+  // pageserver, if an old disk still has the replaced history.
   const reaching = logs.filter((log) => pageserver.kind === 'Position' && reachesPageserver(log, pageserver));
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // If the pageserver has returned to the replaced history, the foreign compute is normally the compute that wrote the newer history. But a
-  // further compute may have started on the disks with the replaced history, and written past the pageserver's position. LSNs do not reveal
-  // that further compute, so look for WAL that differs from the pageserver's.
+  // If the pageserver has returned to the replaced history, it no longer reads the WAL of the compute that wrote the newer history. So
+  // normally return that compute's term. But yet another compute may have started on the disks with the replaced history, and written past
+  // the pageserver's position. LSNs do not reveal that other compute, so first look for WAL that differs from the pageserver's
+  // (`unheeded`).
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -75,7 +77,8 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 
 /**
  * Whether a compute streams to a replica whose WAL differs from the pageserver's, in a term that may also occur in the pageserver's
- * history. Terms cannot reveal such a foreign compute; only the bytes of the WAL can. A term can occur twice in two ways:
+ * history. Such a compute has started on outdated replicas, but its term does not reveal that. Only the bytes of the WAL do. A term can
+ * occur twice in two ways:
  * - The replica is older than the seeds of the last rescue, and another compute has got the same term on those seeds.
  * - Rolled-back disks have elected a second compute in the baseline's term. The first compute, which has the pageserver's history, can
  *   stream to those disks too. So the result is true only if all replicas that have a streaming compute in this term differ from the
@@ -106,9 +109,11 @@ function termFromLostVoters({ baseline, replicas }: Evidence): Term | undefined 
 }
 
 /**
- * Whether the foreign compute may have written the last WAL of this replica. That is assumed if the replica's last WAL is from
- * `foreignTerm`, with two exceptions. One is an intact replica. The other is a replica that has the pageserver's last commit, while another
- * replica of the same term differs from the pageserver: two computes then had this term, and the foreign one wrote the other replica.
+ * Whether the last WAL of this replica may come from the *foreign* compute, the one that started on outdated replicas in `foreignTerm`.
+ * That is assumed if the replica's last WAL has that term, with two exceptions:
+ * - The replica is intact.
+ * - The replica has the pageserver's last commit, while another replica of the same term differs from the pageserver. Two computes then had
+ *   this term, and the foreign one wrote the other replica.
  */
 export function mayBeForeign({ replicas }: Evidence, replica: Replica, foreignTerm: Term | undefined): boolean {
   const ofTerm = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === foreignTerm);
@@ -117,10 +122,10 @@ export function mayBeForeign({ replicas }: Evidence, replica: Replica, foreignTe
 }
 
 /**
- * Whether the foreign compute would go on writing on copies of this replica. The danger arises if disks that have forgotten their votes
- * elected the foreign compute in a term that was already used: the term of this replica's last WAL. If the copies then elected the foreign
- * compute, it would mistake their WAL for its own, and append its different history to that WAL. Seeds are not in this danger, because
- * their term history never names the foreign compute's term.
+ * Whether the *foreign* compute, which started on outdated replicas in `foreignTerm`, would go on writing to copies of this replica. Say
+ * that this replica's last WAL is from term 5. Rolled-back disks have forgotten their votes, and elected the foreign compute in term 5 too.
+ * If the copies now elected the foreign compute, it would mistake their WAL of term 5 for its own, and append its different history to that
+ * WAL. Seeds are not in this danger, because their term history never names `foreignTerm`.
  */
 export function invitesForeignCompute({ lastLogTerm }: ReplicaStatus, foreignTerm: Term | undefined): boolean {
   return lastLogTerm === foreignTerm;
@@ -145,10 +150,10 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
 }
 
 /**
- * Like {@link foreignTermOf}, but also remembers a foreign compute after its signs have vanished. The signs can vanish while the compute
- * keeps running: its WAL may grow past the pageserver's position, or its replicas may be lost too. `planned` is the `foreignTerm` of the
- * previous plan. A term that the replicas reveal now takes precedence over the remembered term even if it is lower, because terms start
- * over on empty disks.
+ * The term of a compute that has started on outdated replicas. Unlike {@link foreignTermOf}, this function remembers the term when the
+ * replicas no longer reveal that compute. The compute may still be running then: its WAL may grow past the pageserver's position, or its
+ * replicas may be lost too. `planned` is the `foreignTerm` of the previous plan. A term that the replicas reveal now takes precedence over
+ * the remembered term even if it is lower, because terms start over on empty disks.
  */
 export function knownForeignTerm(input: Evidence, planned: Term | undefined): Term | undefined {
   const stored = planned ?? input.doubtedTerm;
@@ -156,8 +161,9 @@ export function knownForeignTerm(input: Evidence, planned: Term | undefined): Te
 }
 
 /**
- * Whether a replica shows that the compute of `term` is not foreign after all. That is the case if the pageserver has read WAL of that
- * term. For `doubtedTerm` it is also enough that the term belongs to the history that the rescue keeps.
+ * Whether a replica clears the compute of `term` of the suspicion that it started on outdated replicas. The compute is cleared if the
+ * pageserver has read WAL of that term. If `term` is `doubtedTerm`, it is also enough that the term belongs to the history that the rescue
+ * keeps.
  */
 function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, term: Term): boolean {
   const logs = replicas.flatMap(({ status }) => status ?? []);
@@ -196,8 +202,8 @@ function isComputeProven({ compute, term, termHistory, sharedCommit, flushLsn }:
 
 /**
  * Whether a compute streams to replicas that all end before the pageserver's position. The replicas' commits must then be compared with the
- * pageserver's before a rescue is planned. Without that comparison, {@link endsBeforePageserver} could mistake a healthy compute for a
- * foreign one.
+ * pageserver's before a rescue is planned. Without that comparison, {@link endsBeforePageserver} could mistake a healthy compute for one
+ * that has started on outdated replicas.
  */
 export function mayStreamOtherHistory(observation: Observation, { highestLsn }: Ingested): boolean {
   const logs = answersOf(observation).flatMap(({ status }) => (hasWal(status) ? status : []));
@@ -205,9 +211,9 @@ export function mayStreamOtherHistory(observation: Observation, { highestLsn }: 
 }
 
 function endsBeforePageserver(input: Evidence, log: ReplicaStatus): boolean {
-  // One sign of a foreign compute is that it is connected and sends no more WAL, although its replicas are behind the pageserver. A replica
-  // that merely lags shows that sign too if the machine of a healthy compute has died, because the connection then stays open for minutes.
-  // So rule out a compute that is proven to have the pageserver's history.
+  // This function detects a compute that has started on outdated replicas, by this sign: the compute is connected and sends no more WAL,
+  // although its replicas are behind the pageserver. But a replica that merely lags looks the same if the machine of a healthy compute has
+  // died, because the connection then stays open for minutes. So rule out a compute that is proven to have the pageserver's history.
   if (isComputeProven(log)) return false;
   const { compute, term, lastLogTerm, peerHorizonLsn, flushLsn } = log;
   const { pageserver, ingested, replicas, memory, nowMs } = input;

@@ -21,8 +21,8 @@ import { plant } from './planting.ts';
 // What a rescue with seeds does when it finds WAL that was unknown when the rescue was planned.
 
 /**
- * Moves to the phase `Resuming` if a compute was elected on the seeds. If the rescue has excluded a member, a seed is created on that
- * member beforehand. The exclusion has left a tombstone there, and only the rescue can create a replica in spite of it.
+ * Moves to the phase `Resuming` if a compute was elected on the seeds. Before that move, the rescue creates a seed on each member that it
+ * has excluded. The exclusion has left a tombstone on such a member, so neither the compute nor a recovery could create a replica there.
  */
 export function followCompute(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas } = scene;
@@ -123,8 +123,8 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
     each.status.lastLogTerm !== foreignTerm &&
     (each.status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) || !isBetter(each)) &&
     mayBeRead(each.status, position);
-  // The pageserver may get stuck at a damaged record, so a damaged replica is read last. `feedsFirst` accepts such a replica only if the
-  // pageserver has already reached both `keepLsn` and that replica's commit position.
+  // Let the pageserver read a damaged replica last, because the pageserver may get stuck at a damaged WAL record. So `feedsFirst` below
+  // accepts a damaged replica only once the pageserver has reached both `keepLsn` and that replica's commit position.
   const mayStopPageserver = ({ id, status }: Holder) =>
     input.replicas.some((each) => each.id === id && each.state === 'Damaged') &&
     position.lowestLsn < maxLsn(status.commitLsn, keepLsn);

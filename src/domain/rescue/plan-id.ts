@@ -36,7 +36,8 @@ export function identify(
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
   // Check whether this plan differs from the earlier plan only by keeping more WAL. To check, compute the id again with the earlier
-  // `keepLsn`, and compare the result with the earlier id. The id covers the number of lost bytes, so three cases have to be tried:
+  // `keepLsn`, and compare the result with the earlier id. The id also depends on the number of lost bytes, which may have changed since
+  // the earlier plan. That plan's number has to be reconstructed, so try three cases:
   // - The additional WAL is new commits. As many bytes are lost as before.
   // - The earlier plan counted the additional WAL as lost. To get the earlier number, count the lost bytes from `earlier.keepLsn`.
   // - Both: the additional WAL has all that the earlier plan counted as lost, up to the baseline's end, and new commits after that.

@@ -32,7 +32,8 @@ const RESCUED: ReadonlySet<string> = new Set([
   'StormBrake',
   'RecoveryDisabled',
   'WaitingForWitnesses',
-  // A hollow or damaged replica calls for a rescue too if its repair needs an unreachable member, because that member may never return.
+  // A rescue is also planned for a hollow or damaged replica, if the replica cannot be repaired without an unreachable member. That member
+  // may never return.
   'ReplicaHollow',
   'ReplicaDamaged',
 ]);
@@ -145,7 +146,8 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
   );
   const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
   // If a compute has replaced known WAL, count only the commits of the new history. The replaced commits are counted in `replacedBytes`.
-  // The WAL before the new history's start was committed too, even if the replicas have forgotten their commit position in a crash.
+  // The result is at least the new history's start, because the WAL before that LSN was committed. The replicas may report less if they
+  // have forgotten their commit position in a crash.
   if (baseline?.replacedBytes !== undefined) return maxLsn(ofReplicas, baseline.startLsn);
   const { pageserverLsn = INVALID_LSN, committedLsn = INVALID_LSN } = earlier ?? {};
   const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;

@@ -65,9 +65,12 @@ export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly Safekeep
 }
 
 /**
- * The next step that keeps a compute from being elected before all seeds are ready. Outdated replicas are removed, because a majority of
- * them could elect a compute. Members without a replica or a seal are excluded, because a compute would create an empty replica there. That
- * empty replica would form a majority with a relay or a seed on another member.
+ * The next step that keeps a compute from being elected before all seeds are ready. There are two such steps:
+ * - An outdated replica in a pod that the operator cannot restart with `restore` is removed. A majority of outdated replicas could elect a
+ *   compute.
+ * - In a timeline without generations, a member that has neither a replica nor a seal is excluded. Otherwise a compute would create an
+ *   empty replica there, which would form a majority with a relay or a seed on another member. This is done only while a relay may exist,
+ *   or once another member has been excluded.
  */
 export function keepComputesAway(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas, seed } = scene;

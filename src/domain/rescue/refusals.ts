@@ -40,9 +40,9 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
     )
   )
     return 'WalBehindGap';
-  // The rescue needs a seed to search remote storage or to wait for a compute. But a seed never replaces a replica that has usable WAL
-  // after the seed's LSN. So refuse if every member has such a replica. That happens if the plan does not let the pageserver read that WAL
-  // first, for example because the replicas are damaged.
+  // Refuse if no member can take a seed. The rescue needs at least one seed, to search remote storage or to wait for a compute. But a seed
+  // never replaces a replica that has usable WAL after the seed's LSN. Every member may have such a replica if the plan does not let the
+  // pageserver read that WAL first, for example because the replicas are damaged.
   const canTakeSeed = ({ id, status }: Replica) =>
     !plan.absent.includes(id) && (status === undefined || !isBeyond(status, plan, baseline));
   if (!replicas.some(canTakeSeed)) return 'WalBehindGap';

@@ -55,10 +55,12 @@ export function isRemoteWalForeign(
 }
 
 /**
- * The stored fingerprint that the remote WAL from `startLsn` to `endLsn` has to match; undefined if there is none. Only a fingerprint that
- * ends after the pageserver's `position` counts. Say that the volumes were rolled back to 0/300 unnoticed, and that the operator has since
- * seen a new history up to 0/400. Remote storage still has the old history. If the pageserver is at 0/200, its last commit is in both
- * histories. Only the fingerprint at 0/400 then shows that the remote WAL would take the place of commits that the operator has seen.
+ * The stored fingerprint that the WAL in remote storage, from `startLsn` to `endLsn`, has to match; undefined if there is none. Only a
+ * fingerprint that ends after the pageserver's `position` is returned.
+ *
+ * Say that the volumes were rolled back to 0/300 unnoticed, and that the operator has since seen a new history up to 0/400. Remote storage
+ * still has the old history. If the pageserver is at 0/200, its last commit is in both histories, so comparing that commit reveals nothing.
+ * Only the fingerprint at 0/400 shows that the WAL in remote storage differs from the commits that the operator has seen.
  */
 export function fingerprintToMatch(
   baseline: Baseline | undefined,

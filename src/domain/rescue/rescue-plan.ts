@@ -99,8 +99,9 @@ export interface RescuePlan {
   /** The LSN at which the timeline goes on. It may increase during the rescue, if more WAL is found. */
   readonly lsn: Lsn;
   /**
-   * The least WAL that a rescue with this id may keep. In a plan, this is `lsn` as it was when the plan got its id. When the rescue begins,
-   * the value rises to the `lsn` of that moment. It is 0 if an earlier release of the operator began the rescue.
+   * A rescue with this id must keep the WAL at least up to this LSN. If less is left, the rescue is abandoned. In a plan, this is `lsn` as
+   * it was when the plan got its id. When the rescue begins, the value rises to the `lsn` of that moment. It is lowered later only to leave
+   * out WAL records that change no data. It is 0 if an earlier release of the operator began the rescue.
    */
   readonly keepLsn: Lsn;
   /** Branches that begin after `lsn`, or in a history that was replaced. */
@@ -150,8 +151,9 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
 }
 
 /**
- * Whether the rescue would keep a running compute from writing to the seeds if that compute's term is higher than any that the operator has
- * seen. Outdated replicas may have elected such a compute, so the rescue gives up its commits.
+ * Whether the rescue would shut out a running compute whose election the operator has not seen, that is, a compute with a higher term than
+ * any known one. Outdated replicas may have elected such a compute. So the rescue does not let it write to the seeds, and gives up its
+ * commits.
  */
 export function refusesUnseenCompute({ hadOutdatedVoters = false }: RescueInput, { survivor }: RescuePlan): boolean {
   return hadOutdatedVoters && survivor === undefined;

@@ -18,7 +18,7 @@ import { abandon, enter, retire, save } from './transitions.ts';
 // Chooses the next step of a rescue that has begun ("A rescue" in docs/internals/rescue.md). Each step is derived only from the current
 // observation and from the state that is stored in the status. So if the operator crashes, its next process can continue the rescue.
 
-/** The reasons for refusing a rescue that are permanent. The database can then go on only in a new branch. */
+/** The refusals that a rescue may never get past. After one of these, a person may retire the timeline, and go on in a new branch. */
 const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set([
   'WalBehindGap',
   'ShardsDiffer',

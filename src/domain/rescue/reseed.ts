@@ -45,7 +45,7 @@ export const REPLAY_STALL_MS = 10_000;
  */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
-/** For this long after a pod's restart, the operator's data may still describe the old pod. */
+/** For this long after a pod's restart, what the operator knows of the pod may still describe the old pod. */
 const POD_AGE_MAX_MS = 15_000;
 
 /** The step of the phase `Uploading`: makes the pageserver upload all that it has read, once it has read at least up to `keepLsn`. */
@@ -136,8 +136,9 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
   // If the pageserver's shards are at different positions, only the compute from before the loss can bring them to the same position. So
-  // create one seed, and wait to see whether that compute connects and tells the seed its system id. A newly started compute sends no
-  // system id yet: it first runs `--sync-safekeepers`, which needs a majority.
+  // create one seed, and wait to see whether that compute connects. It is recognized by the Postgres system id that it sends to the seed. A
+  // newly started compute cannot be mistaken for it. A new compute sends its system id only after `postgres --sync-safekeepers` has
+  // finished, and that command needs a majority, which one seed is not.
   if (position.lowestLsn !== position.highestLsn && !hasOldComputeCome(scene)) {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (

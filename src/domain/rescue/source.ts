@@ -212,9 +212,11 @@ function hasToBeReadFirst(
  */
 function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
-  // `mayHideJoin` means that the pageserver may have appended this replica's WAL to WAL of another history. Such a replica may be the
-  // survivor only if the baseline notes lost commits (`replacedBytes`). That note keeps the replica hollow until a person has read the
-  // plan's warning and agreed. Without the note, the replica would count as intact as soon as the plan has a survivor.
+  // Skip a replica that is not proven to continue the pageserver's history. One such case is `mayHideJoin`: the pageserver may have
+  // appended this replica's WAL to WAL of another history. That replica may still be chosen if the baseline notes lost commits
+  // (`replacedBytes`), because the note keeps the replica hollow until a person has read the plan's warning and agreed. Without the note,
+  // the replica is hollow only while the plan has no survivor. Choosing it as the survivor would then make it count as intact, without
+  // anybody's consent.
   const isDoubted = (replica: Replica) =>
     awaitsPageserver(replica, recorded, ingested) ||
     (mayHideJoin(replica, ingested) && baseline?.replacedBytes === undefined);
@@ -240,7 +242,8 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
 /**
  * Whether remote storage may have more WAL of the replica's last segment than the replica has. Copying the replica would lose that WAL,
  * because the safekeepers would later overwrite the segment in remote storage. The replica's safekeeper cannot check for such WAL, because
- * a safekeeper reads its own file of a segment if it has one. So this function returns true on these signs:
+ * it never reads a segment from remote storage while it has its own file of that segment. So this function has to guess, and returns true
+ * in these cases:
  * - In pods with `restore`: known commits lie after the replica's end, or the replica may have lagged without the operator noticing.
  * - In other pods: known commits reach the end of the segment. A stronger sign is required here, because the rescue would have to delete
  *   the replica in order to look in remote storage.

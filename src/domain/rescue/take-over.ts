@@ -67,12 +67,12 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 }
 
 /**
- * Delays the fence if the plan lists lost branches, so that a newly started compute has time to be elected first. If that compute were
- * elected only after the fence, it would look like the compute from before the loss, which has the WAL up to the branch points. A person
- * would then have to decide whether the branches are still lost.
- *
- * The fence is also delayed if a member was declared gone. With three members, a majority then needs both remaining seeds. So a newly
- * started compute could not be elected until the last seed was created, and needs time for its election now.
+ * Delays the fence, so that a newly started compute has time to be elected first. A compute that is elected only after the fence looks like
+ * the compute from before the loss. The fence is delayed in two cases:
+ * - The plan lists lost branches. The compute from before the loss has the WAL up to their branch points, whereas a newly started compute
+ *   does not. If the rescue could not tell which of the two is writing, a person would have to decide whether the branches are still lost.
+ * - A member was declared gone. With three members, a majority then needs both remaining seeds. So a newly started compute could not be
+ *   elected until the last seed was created, and needs time for its election now.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -231,7 +231,8 @@ export function areSeedsMajority(input: RescueInput, rescue: PageserverRescue): 
  */
 function hasLostNewCommits({ baseline, observation }: RescueInput, rescue: Resuming): boolean {
   if (baseline?.startLsn !== rescue.lsn || baseline.endLsn <= rescue.lsn) return false;
-  // The history that this rescue gives up may have begun at the same LSN. So check that the baseline has changed since the rescue began.
+  // The baseline begins where the seeds begin, but that does not prove that its commits were made on the seeds. The history that this
+  // rescue gives up may begin at that LSN too. So check that the baseline has changed since the rescue began.
   const isNew = baseline.endLsn > rescue.committedLsn || baseline.fingerprint?.digest !== rescue.lastCommits?.digest;
   return isNew && !answersOf(observation).some(({ status }) => relate(baseline, status).kind === 'Extension');
 }
@@ -273,7 +274,8 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     found === undefined ? rescue.compute : [refusedTerm, unseenTerm].includes(found) ? 'Foreign' : 'Found';
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
-  // Prefer the compute's term from a replica's term history. Use the term in which the compute asks for votes only as a fallback, because a
+  // Choose the term in which the running compute wrote. If the compute has left its term history on a replica (`hasCompute`), `guess` has
+  // that term. Otherwise fall back on `found`, the term in which the compute asks for votes. `found` is less reliable, because a
   // walproposer that has restarted asks for votes in a new term, in which it has never been elected.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news: Writer = { term, compute, foreignTerm, hasCompute };
