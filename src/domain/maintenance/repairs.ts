@@ -121,12 +121,12 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 }
 
 /**
- * Whether safekeeper `survivor` may be restarted for the rescue of another timeline. This timeline needs a rescue too, but nobody has
- * decided on one yet.
- * - If a person could begin this timeline's rescue now, the restart is allowed unless a hollow or empty replica makes it unsafe. Such a
- *   replica might help to elect a compute while `survivor` is down. Or a compute might be committing on that replica and `survivor` now.
- * - If this timeline's rescue cannot begin now, the restart is allowed only if it brings back the other timeline's quorum. A timeline
- *   without a quorum should not wait for a decision that may never come.
+ * Whether safekeeper `survivor` may be restarted for the rescue of timeline A, although it has an intact or the best remaining replica of
+ * timeline B. `verdict` describes B. B needs a rescue too, but nobody has decided on one yet.
+ * - If a person could begin B's rescue now, the restart is allowed unless a hollow or empty replica of B makes it unsafe. Such a replica
+ *   might help to elect a compute while `survivor` is down. Or a compute might be committing on that replica and `survivor` now.
+ * - If B's rescue cannot begin now, the restart is allowed only if it brings back A's quorum (`bringsQuorum`). A should not stay without a
+ *   quorum while it waits for a decision about B that may never come.
  */
 function maySurvivorStop(
   { verdict }: JudgedTimeline,
@@ -242,9 +242,9 @@ function causeOf(verdict: TimelineVerdict | undefined): Reason | undefined {
 }
 
 /**
- * Whether stopping an intact member would only pause commits, and could not lose any. That depends on the bad replicas. A sealed or
- * corrupt replica does not vote, and a damaged replica knows where its WAL really ends, so these are harmless. A hollow replica is not:
- * its vote could elect a compute that lacks commits.
+ * Whether stopping an intact member would only pause commits, and could not lose any. The answer depends on the timeline's bad replicas.
+ * Sealed and corrupt replicas are harmless, because they do not vote. A damaged replica is harmless, because it reports the true end of its
+ * WAL in an election. A hollow replica is dangerous, because its vote could elect a compute that lacks commits.
  */
 function mayPause(
   { verdict, isStale }: JudgedTimeline,

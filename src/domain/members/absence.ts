@@ -82,7 +82,10 @@ export interface Whereabouts {
   /** Whether all safekeepers are known and have listed their timelines, and none lists this one. */
   readonly isListedNowhere: boolean;
   readonly hasObject: boolean;
-  /** `safekeepers` has all current safekeepers of the cluster, and `expected` those that should respond. */
+  /**
+   * `safekeepers` lists all current safekeepers of the cluster. `expected` lists those that should respond: all of them, except safekeepers
+   * that are unreachable and that `spec.replace` names as replaced.
+   */
   readonly safekeepers: readonly SafekeeperId[];
   readonly expected: readonly SafekeeperId[];
 }

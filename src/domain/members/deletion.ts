@@ -51,8 +51,9 @@ export function planDeletion(
 /**
  * Corrects the responses "deleted" and "not found", using what the operator has seen before.
  * - "Not found" becomes "deleted" if the same safekeeper has responded "deleted" earlier. A safekeeper forgets deletions when it restarts.
- * - "Deleted" becomes "not found" if the safekeeper was excluded from the timeline and has been added again. A mistake here is harmless: if
- *   the timeline was really deleted, the safekeeper's tombstone makes the safekeeper refuse the copy.
+ * - "Deleted" becomes "not found" if the safekeeper was excluded from the timeline and has been added again. The operator may then try to
+ *   copy the timeline to that safekeeper. That is harmless even if the timeline was really deleted, because the safekeeper's tombstone
+ *   makes it refuse the copy.
  */
 export function withTombstones(
   observation: Observation,

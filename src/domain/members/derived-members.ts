@@ -153,8 +153,9 @@ function fromCluster(
     if (cluster.length === USUAL_MEMBER_COUNT) {
       const departed = listedBy.find((id) => !cluster.includes(id));
       if (departed === undefined) return { kind: 'Members', members };
-      // Look for a member that has been removed from the SafekeeperCluster. Computes may still use that member. A copy of the timeline on
-      // another safekeeper, made by hand or by `restore`, does not prove that the computes have switched to that other safekeeper.
+      // If a member has been removed from the SafekeeperCluster, treat the members as unknown, because computes may still use the removed
+      // member. That holds even if another safekeeper has got a copy of the timeline, by hand or from `restore`. Such a copy does not prove
+      // that the computes have switched to the other safekeeper.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
         const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If the computes' setting neon.safekeepers now names ${formatIds(cluster)}, confirm the new members: start a compute, or set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;

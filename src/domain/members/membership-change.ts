@@ -31,8 +31,9 @@ export function missedMembership(
 }
 
 /**
- * Members that have an older configuration than the newest. Hollow replicas are left out: a compute without generations
- * creates a lost replica again with generation 0, and the newest configuration would let that empty replica vote.
+ * Members that have an older configuration than the newest. Hollow replicas are left out, so that they are not sent the newest
+ * configuration. A compute that is not configured with generations creates a lost replica again, empty and with generation 0. With the
+ * newest configuration, that empty replica could vote.
  */
 export function outdatedMembers(
   observation: Observation,

@@ -120,8 +120,8 @@ export function planMigration(input: MigrationInput): Migration | undefined {
 
 /**
  * The new members whose WAL has to grow before a migration can finish. The storage controller waits until a majority of the new members is
- * as advanced as the best replica. The result is empty while a compute is connected, because the compute sends the missing WAL to the new
- * members.
+ * as advanced as the best replica. The result lists the lagging new members if no such majority exists. It is empty while a compute is
+ * connected, because the compute sends the missing WAL to the new members.
  */
 export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
   const witnesses = replicas.filter(isWitness);

@@ -58,9 +58,9 @@ function placedMembers(
 }
 
 /**
- * Finds a safekeeper outside `members` that may still have a replica. A safekeeper counts if it reports a replica. It also counts if it
- * gives no usable response, unless a person has declared it gone for good. A rescue would leave such a replica in place, and the pageserver
- * could then read WAL from that old replica instead of from the new ones.
+ * Finds a safekeeper outside `members` that may still have a replica. That is a safekeeper which reports a replica, or one which gives no
+ * usable response and has not been declared gone for good. A rescue would leave such a replica in place, and the pageserver could then read
+ * WAL from that old replica instead of from the new ones.
  */
 export function findFormerHolder(
   observation: Observation,

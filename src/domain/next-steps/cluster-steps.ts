@@ -49,7 +49,10 @@ interface Causes {
   PodsStart: object;
   RescueUnderWay: object;
   DisksLost: { readonly isRescuable: boolean };
-  /** Wherever a quorum is lost, the cause is that two histories were committed. Bringing a disk back would not help, as none is missing. */
+  /**
+   * Every timeline that awaits a decision about its lost quorum has commits of two different histories. No disk is missing, so the advice
+   * to bring a disk back would not help.
+   */
   TwoHistories: { readonly isRescuable: boolean };
   /** Why a rescue cannot begin. */
   RescueRefused: Quote;
@@ -68,7 +71,10 @@ interface Causes {
    * Some rescues are blocked. Used in the cluster's own message, which does not repeat the advice of single timelines.
    */
   RescuesBlocked: object;
-  /** `mayAwaitComputes`: `spec.recovery.fencing` is `Never`, and every timeline has a quorum, so that its compute may be stopped. */
+  /**
+   * `mayAwaitComputes` adds the advice to stop the computes. It is set if `spec.recovery.fencing` is `Never`, so that `restore` may be
+   * waiting for computes to disconnect. It also requires that every timeline has a quorum, because only then is it safe to stop a compute.
+   */
   RestoreWaits: {
     readonly ids: readonly number[];
     readonly pod: string | undefined;
@@ -93,7 +99,7 @@ interface Causes {
   ComputesNeedList: { readonly count: number };
   Notice: Quote & { readonly reason: string };
   Unprotected: object;
-  /** Commits have stopped or may have stopped. This cause gets a step only if no other cause explains why. */
+  /** Commits have stopped or may have stopped. The advice for this cause is shown only if no other cause explains the stop. */
   Unexplained: object;
 }
 
@@ -121,7 +127,10 @@ export interface NextSteps<About> {
 
 type Row<Kind extends CauseKind> = (cause: Causes[Kind], all: readonly Cause<unknown>[]) => Quoting<Way>[];
 
-/** Changing the setting would not help a `restore` that already runs, because it has got the setting as an argument. */
+/**
+ * The advice when `spec.recovery.fencing: Never` keeps `restore` waiting. It does not suggest changing that setting, because a running
+ * `restore` has got the setting as an argument, and would not see the change.
+ */
 const STOP_COMPUTES: Advice = {
   text:
     'spec.recovery.fencing is Never, so restore copies no timeline while its compute is connected. If the log names that reason, ' +

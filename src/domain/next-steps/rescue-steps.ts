@@ -208,9 +208,9 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: setRecovery('Cluster', 'fencing', 'Always'),
   }),
   SealInTheWay: ({ id, lift, waitingCompute, pods }) => {
-    // Once the seal is lifted, a waiting compute creates an empty replica. On an old Neon, removing that replica would take a restart of
-    // the pod, in which `restore` would seal all timelines again. Stopping the compute avoids that, but gives up the WAL that only the
-    // compute has. Upgrading Neon avoids both.
+    // Once the seal is lifted, a waiting compute creates an empty replica, which the rescue then has to remove. Before release-9129 of
+    // Neon, that takes a restart of the pod, in which `restore` would seal all timelines again. The advice offers two ways to avoid the
+    // restart. Upgrading Neon loses nothing. Stopping the compute gives up the WAL that only the compute has.
     const first =
       waitingCompute === undefined
         ? ''
@@ -304,8 +304,8 @@ function clearTombstone({ id, restart, goOn }: Causes['Tombstone']): RescueObsta
 }
 
 /**
- * Follows every piece of advice that mentions pg_dump. If the pageserver lacks the latest WAL for a page, a query that reads this page
- * waits, and so the dump hangs.
+ * A sentence that is appended to every piece of advice that mentions pg_dump. A dump can hang because a query waits if it reads a page for
+ * which the pageserver lacks the latest WAL.
  */
 export const IF_DUMP_HANGS =
   'If pg_dump hangs, copy the tables one at a time (docs/runbooks/lost-timelines.md#saving-rows-from-a-compute).';

@@ -134,9 +134,11 @@ export function restartPod(
 }
 
 /**
- * What has to happen before a person may stop these safekeepers to work on their disks; undefined if they may be stopped now. This is for
- * rescues, during which stopping a safekeeper may pause commits, but must not lose a disk. If deleting a pod would delete a disk that is
- * still needed, the advice is to do `work` without deleting the pod, provided that the data outlasts the container.
+ * What has to happen before a person may stop these safekeepers to work on their disks; undefined if they may be stopped now. This function
+ * is used during rescues. There, stopping a safekeeper is allowed to pause commits, but must not lose a disk.
+ *
+ * Deleting a pod may delete a disk that is still needed. The advice is then to do `work` without deleting the pod. If even stopping the
+ * container may erase the data, the advice warns of that instead.
  */
 export function beforeStop(pods: readonly PodStop[], work: string): Advice | undefined {
   for (const { pod, refusals } of pods) {

@@ -12,7 +12,7 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 /** Everything that the operator ever does to a timeline. */
 export type Action =
   /**
-   * Makes former members delete the replicas that a migration has left behind. The storage controller normally requests these deletions
+   * Makes former members delete the replicas that are left over from a migration. The storage controller normally requests these deletions
    * itself, but it may have been interrupted.
    */
   | { readonly kind: 'Exclude'; readonly from: readonly SafekeeperId[]; readonly membership: Membership }

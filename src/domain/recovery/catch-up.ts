@@ -15,8 +15,8 @@ const FAR_BEHIND_BYTES = 1024n * 1024n;
  */
 const WAIT_MAX_MS = 15_000;
 /**
- * A safekeeper that is busy receiving WAL flushes it once a second, so its speed can be measured only after two
- * seconds.
+ * How long a lagging witness has to be watched before the speed at which it catches up is known. A safekeeper that is busy receiving WAL
+ * flushes it only once a second, so a shorter time would not show the speed.
  */
 const PACE_KNOWN_MS = 2_000;
 
@@ -57,9 +57,9 @@ export function isFarBehind({ reachedLsn, endLsn }: Lag): boolean {
 }
 
 /**
- * Whether to keep delaying the fence for a lagging witness. The delay lasts until that witness has all WAL that existed at the read
- * `previous`, because only then are the waiting commits acknowledged. The delay ends early if the witness is too slow to catch up within 15
- * s in all. Its speed is measured from the read `first` until now.
+ * Whether to keep delaying the fence for a lagging witness. `first`, `previous` and `now` are the lags at the first, the previous and the
+ * current read. The delay lasts until the witness has all WAL that existed at the previous read, because only then are the waiting commits
+ * acknowledged. The delay ends early if the witness, at its average speed since the first read, would not catch up within `WAIT_MAX_MS`.
  */
 export function isCatchingUp(
   { first, previous, now }: Readonly<Record<'first' | 'previous' | 'now', Lag>>,

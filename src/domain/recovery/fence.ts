@@ -33,8 +33,8 @@ interface Answered {
  */
 const FENCE_AGE_MAX_MS = 12 * 60 * 60_000;
 /**
- * A fenced walproposer reconnects after about a second. Until then, a timeline without a connection is not necessarily
- * idle.
+ * How long a walproposer may need to reconnect after a fence; it usually takes about a second. Within this time, a timeline without a
+ * connection may still have a running compute.
  */
 const COMPUTE_RESTART_MS = 2_000;
 const SETTLE_MAX_MS = 10_000;
@@ -65,8 +65,8 @@ export function isElectionUnderWay(replicas: readonly Answered[]): boolean {
 
 /**
  * Whether a copy may begin after the fence. The fence makes the compute hold an election. An election changes the donor's term, which would
- * break a running copy. So the copy waits for the election, for at most `SETTLE_MAX_MS`; safety does not depend on this wait. The copy does
- * not wait if the compute cannot get a majority without the new replica.
+ * break a running copy. So the copy waits for the election, for at most `SETTLE_MAX_MS`; safety does not depend on this wait. If the
+ * compute cannot get a majority without the new replica, no election can succeed before the copy, and so the copy does not wait.
  *
  * `sinceMs` is the time since the fence. `interrupts` says whether the fence has restarted a walproposer.
  */

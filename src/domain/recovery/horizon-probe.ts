@@ -11,9 +11,9 @@ import type { ReplicaStatus } from '../observation.ts';
 // So if the horizon is raised in memory, but still lowered in the control file, the compute must have sent a message.
 
 /**
- * WAL records end at multiples of 8, so a real `peer_horizon_lsn` is such a multiple. We use other remainders to mark the values that we
- * have set. `PROBE_OFFSET` marks a value that was lowered to test whether a compute is alive. `VOID_REMAINDER` marks a value that is to
- * be ignored.
+ * WAL records end at multiples of 8, so a real `peer_horizon_lsn` is such a multiple, unless it is still the timeline's start LSN. The
+ * operator marks the values that it has set itself by making them no multiple of 8. `PROBE_OFFSET` marks a value that was lowered to test
+ * whether a compute is alive. `VOID_REMAINDER` marks a value that is to be ignored.
  */
 const ALIGNMENT = 8n;
 const PROBE_OFFSET = 3n;
@@ -39,9 +39,9 @@ export function loweredHorizon({ peerHorizonLsn, walSegmentSize }: Horizon): Lsn
 }
 
 /**
- * Marks a `peer_horizon_lsn` as void. This is used if the value comes from a history that was given up. The mark is a certain remainder
- * when divided by 8, so the marked value is a few bytes higher than the old one. A lower value would not last, because the storage broker
- * and computes always spread the highest value.
+ * Marks a `peer_horizon_lsn` that comes from a history that was given up, so that the operator ignores the value from now on. The value is
+ * rounded up to the next number that leaves `VOID_REMAINDER` when divided by 8: 0/400 becomes 0/402. Lowering the value instead would not
+ * last, because the storage broker and computes always spread the highest value.
  */
 export function voidedHorizon(horizonLsn: Lsn): Lsn {
   return lsn(horizonLsn + ((ALIGNMENT + VOID_REMAINDER - (horizonLsn % ALIGNMENT)) % ALIGNMENT));

@@ -57,8 +57,9 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
  */
 function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   if (!isElectionUnderWay(witnesses)) return undefined;
-  // If the compute writes only to hollow replicas, the witnesses look for ever as if an election were running. `electionSinceMs` is unset
-  // then, because it takes the hollow replicas into account too. In that case, measure the wait from the witnesses' last write.
+  // Measure how long the election has lasted, normally from `electionSinceMs`. But say that the compute writes only to hollow replicas. The
+  // witnesses then have a connected compute that sends them no WAL, which looks like an election that never ends. `electionSinceMs` is
+  // unset, because it takes the hollow replicas into account too. In that case, measure from the time at which a witness's WAL last grew.
   const waitedMs =
     memory.electionSinceMs === undefined
       ? Math.min(...witnesses.map(({ id }) => unmovedForMs(memory, id, nowMs)))

@@ -65,8 +65,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
   // Cancel the copy if a replica has an older generation than the others. A hollow replica is exempt, because the operator withholds the
-  // newest configuration from it on purpose. A replica that looks intact now still counts as hollow here, if it was hollow at an earlier
-  // read and was no witness in the plan.
+  // newest configuration from it on purpose. `isHollow` extends the exemption to a replica that looks intact now, but was hollow at an
+  // earlier read and was no witness in the plan.
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);

@@ -75,8 +75,9 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
-  // `heard` serves as proof that one replica has all of the compute's commits. Discard that proof if any member's response has changed,
-  // because that member may have acknowledged further commits in the meantime.
+  // If any member's response has changed, forget when the compute was proven to be alive (`heard`). unfenced-copy.ts concludes from those
+  // times that a single replica has all of the compute's commits. That conclusion no longer holds, because the member whose response has
+  // changed may have acknowledged further commits in the meantime.
   if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
     for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {

@@ -135,8 +135,8 @@ function currentBaseline(given: PlanInput, statuses: readonly ReplicaStatus[]): 
  * operator. The operator cannot undo that, so it has to adopt the other history.
  */
 function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
-  // If the caller is `restore`, and is copying a rescue's survivor, keep the baseline as it is. Only the pageserver can show whether
-  // another history has taken over, and `restore` cannot ask the pageserver.
+  // Keep the baseline as it is while `restore` copies a rescue's survivor. Only the pageserver can show whether Neon has gone on with
+  // another history, and `restore` cannot ask the pageserver.
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
   const followed = followConflict(withConflictEnds(baseline, statuses), statuses, ingested);

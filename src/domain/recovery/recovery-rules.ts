@@ -194,8 +194,9 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
 }
 
 /**
- * Waits until the recipient has restarted, if a rescue has excluded it. Until then its tombstone makes it refuse every copy, and each
- * attempt would raise a fence for nothing. Outside a rescue this happens only if the rescue's SafekeeperTimeline was deleted.
+ * If a rescue has excluded the recipient, waits until the recipient has restarted. Until the restart, the recipient's tombstone makes it
+ * refuse every copy, and each attempt would raise a fence for nothing. An ordinary recovery meets such a recipient only if somebody deleted
+ * the SafekeeperTimeline in the middle of a rescue.
  */
 export function tombstone({ observation, nowMs }: PlanInput, { id }: Replica): Plan | undefined {
   const answer = observation.get(id)?.answer;

@@ -25,8 +25,9 @@ export function whyOutdated(
   // again after the roster was written, and the pageserver reads the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const commitLsn = committedOn(replicas.get(id), baseline) ?? INVALID_LSN;
-  // Leave a replica in place if its commits conflict with the baseline, so that the operator sees the conflict. The replica's vote does no
-  // more harm than the vote of a replica that lags.
+  // Do not report the replica as outdated if it has commits that conflict with the baseline, and the baseline's history has the later term
+  // or would win an election. The replica has to stay in place, so that the operator sees the conflict. Its vote does no more harm than the
+  // vote of a replica that lags.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
   // During a rescue, even a replica that merely lags must not vote. Too few members have the history that the rescue keeps, so two lagging
   // replicas could elect a compute that lacks part of that history.

@@ -39,8 +39,9 @@ export type PodStartPlan =
  */
 const NEW_CLUSTER_GRACE_MS = 5_000;
 /**
- * How long a pod waits for its roster if it can do without one, because its disk has timelines or its peers have DNS
- * names. The wait is short, because the operator may be down.
+ * How long `restore` waits for an up-to-date roster in the two cases in which it can go on without one. If the disk has timelines, the
+ * safekeeper can start without its peers. If an outdated roster has the peers' DNS names, `restore` can reach the peers by those names. The
+ * wait is short, because the operator may be down.
  */
 export const ROSTER_TIMEOUT_MS = 5_000;
 

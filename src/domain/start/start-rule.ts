@@ -124,8 +124,8 @@ export interface Hearsay {
  * of those two peers lists the timeline.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
-  // No peer has any timeline. If the operator knows that timelines exist, keep waiting: the pods have probably mounted the wrong volumes.
-  // That is more likely than the loss of three disks.
+  // No peer has any timeline. If the operator knows that timelines exist, return false, so that `restore` keeps waiting. The pods have
+  // probably mounted the wrong volumes, which is more likely than the loss of three disks.
   if (holderCount === 0) return isComplete && !expectsTimelines;
   return isComplete || otherCount <= 1;
 }
@@ -148,9 +148,11 @@ export const INTERRUPTED = 'Interrupted';
 
 /**
  * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. With `--on-partial continue`, a safekeeper
- * starts as soon as it has any complete timeline. Otherwise `restore` keeps trying while some timeline is worth waiting for, unless
- * `prefersSeals` is set. If `restore` gave up at once, it would seal a timeline merely because a peer is late, and the seal would stay
- * until a person acts.
+ * starts as soon as it has any complete timeline. Otherwise `restore` keeps trying while some timeline is worth waiting for. If `restore`
+ * gave up at once, it would seal a timeline merely because a peer is late, and the seal would stay until a person acts.
+ *
+ * With `prefersSeals`, `restore` does not keep trying. It is set if an operator replaces the seals later, or if the awaited peers start
+ * only after this safekeeper.
  */
 export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
   const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;
