@@ -209,7 +209,7 @@ test('a mistyped cancel begins no rescue, and holds one that is under way', asyn
   const typo = `${status!.rescue!.id} --cancel`;
   expect(await write(typo)).toMatchObject({
     rescue: { phase: 'Planned' },
-    message: expect.stringContaining('ID cancel'),
+    message: expect.stringContaining('its value is not understood'),
   });
   await rescue(cluster, metadata.name, '--yes', '--timeout=2s');
   const [phase] = phasesOf(cluster);

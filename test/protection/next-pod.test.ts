@@ -212,7 +212,7 @@ describe('the restore container is taken back', () => {
       storeFindings(after(CANNOT_PULL, given).findings, viewOf()).find(({ reason }) => reason === 'ImageNotPullable')
         ?.fix;
     expect(fixOf()).toContain(
-      'Then restart each pod that waits: `kubectl safekeepers repair 3 -n neon --cluster main`.',
+      'Then restart each pod that cannot pull the image: `kubectl safekeepers repair 3 -n neon --cluster main`.',
     );
     const nodes = [nodeNamed('node-3', { spec: { unschedulable: true } })];
     const fix = fixOf({ site: { ...SAME_DISK, nodes, volumes: [volumeOn('ssd', 'node-3')] } });

@@ -89,8 +89,8 @@ function unlessPlanned(
     troubles.every(({ ready }) => ready === 'ReplicaUnreachable') &&
     counts.blocked + (counts.unavailable ?? 0) + lostOn.size === 0;
   if (current === undefined || !isOnlyCause) return verdict;
-  const what = lacking.length > 0 ? 'is away' : 'is back and catches up';
-  const message = `Restarting: safekeeper ${current} ${what}, as planned.`;
+  const what = lacking.length > 0 ? 'is down for a planned restart' : 'is catching up after a planned restart';
+  const message = `Restarting: safekeeper ${current} ${what}.`;
   return { ...verdict, reconciling: 'Restarting', message, causes: [{ kind: 'PlannedRestart' }] };
 }
 
@@ -242,7 +242,7 @@ export const ID_ZERO =
   'Safekeeper 0: computes that use membership generations do not count a safekeeper with id 0 toward their quorum. Give new safekeepers ids from 1.';
 
 export function describeUnavailable(count: number): string {
-  return `On ${count} ${count === 1 ? 'timeline' : 'timelines'} commits have probably stopped`;
+  return `Commits have probably stopped on ${count} ${count === 1 ? 'timeline' : 'timelines'}`;
 }
 
 function allDisksEmpty(count: number): ClusterVerdict {

@@ -18,6 +18,6 @@ export function unlessPlanned(
     wait.reason === 'WaitingForWitnesses' && wait.ready === 'ReplicaUnreachable' && wait.stalled === undefined;
   if (!isRoutine || lacking === undefined || another !== undefined || replicas.length < USUAL_MEMBER_COUNT) return wait;
   return lacking.id === podWatch.restarts.away
-    ? { ...wait, isPlanned: true, message: `safekeeper ${lacking.id} is away, as planned.` }
+    ? { ...wait, isPlanned: true, message: `safekeeper ${lacking.id} is down for a planned restart.` }
     : wait;
 }

@@ -92,7 +92,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   NoMajorityReachable: {
     todo: 'Bring the unreachable safekeepers back, with their disks.',
-    more: prose`Do not use ${code('force-donor')} unless ${code('QuorumIntact')} is False. Until then, nothing shows that a commit was lost. If computes still commit, check the network between the operator and the safekeepers.`,
+    more: prose`Do not use ${code('force-donor')} unless ${code('QuorumIntact')} is False. While that condition is not False, nothing shows that a commit was lost. If computes still commit, check the network between the operator and the safekeepers.`,
   },
   AllReplicasLost: {
     todo: 'Keep computes and pageservers running: they have all that is left.',
@@ -112,7 +112,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   BranchWaitsForWal: {
     todo: 'Start a compute on this timeline, not on the branch.',
-    more: prose`A safekeeper sends the pageserver only WAL that it knows to be committed, and saves its commit position only every five minutes. So after a power failure, the safekeepers may not send the last WAL again, although the pageserver has lost that WAL too. A compute’s election tells them the commit position. You can stop the compute as soon as it runs.`,
+    more: prose`A safekeeper sends the pageserver only WAL that it knows to be committed, and saves its commit position only every five minutes. After a power failure, the pageserver has to read the last WAL again, but the safekeepers may have forgotten that this WAL is committed. A compute’s election tells them the commit position. You can stop the compute as soon as it runs.`,
   },
   PageserverHasLastCopy: {
     todo: 'Keep the pageserver running, and write to the timeline once.',
@@ -189,7 +189,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverReplicas: {
     todo: 'Nothing is urgent: the leftover replicas only take disk space.',
-    more: prose`Without membership generations, Neon leaves replicas behind whenever a timeline is deleted. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes that timeline’s SafekeeperTimeline. If you delete that object while a replica is left, the operator creates the object again.`,
+    more: prose`Without membership generations, Neon does not remove a timeline’s replicas when the timeline is deleted. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. The operator then removes that timeline’s SafekeeperTimeline. If you delete that object while a replica is left, the operator creates the object again.`,
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
@@ -201,7 +201,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaSealed: {
     todo: prose`If the timeline’s message says why ${code('restore')} has failed, remove that cause; then restart the safekeeper with ${code('restore')}, which replaces the seal.`,
-    more: prose`With ${code('protection.injectRestore')} the operator normally restarts the pod itself. If the operator will not do so, the message says that.`,
+    more: prose`With ${code('protection.injectRestore')} the operator normally restarts the pod itself. If the operator will not restart the pod, the timeline’s message says why.`,
   },
   ReplicaStuck: {
     todo: 'Look at the log and the disk of that safekeeper, and restart it. A safekeeper whose disk was full writes nothing until it is restarted.',

@@ -80,7 +80,7 @@ export const REASONS = {
   PageserverStuck:
     'A pageserver has not read newly committed WAL for minutes. The replicas and the pageserver may have different histories of WAL.',
   TermAheadOfClock:
-    "A timeline's term is ahead of the operator's clock (recoveries derive their terms from the time of day). Until the clock catches up, two simultaneous recoveries may get the same term.",
+    "Recoveries derive their terms from the time of day, and a timeline's term corresponds to a time in the future. Until that time, two simultaneous recoveries may get the same term.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
   LeftoverSeals:
     'Safekeepers have seals of timelines that the operator does not know. No compute can start on those timelines.',

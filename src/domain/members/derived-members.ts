@@ -69,7 +69,7 @@ function contradiction(
         : `later WAL, up to ${formatLsn(active.status.flushLsn)}`;
     return {
       kind: 'MembersUnknown',
-      message: `${named}, but safekeeper ${active.id} has ${evidence}. That list may be out of date. Name the safekeepers that the compute uses, in place of that list.`,
+      message: `${named}, but safekeeper ${active.id} has ${evidence}. That list may be out of date. Replace it with the ids of the safekeepers that the compute uses.`,
       remedy: 'CorrectMembers',
       ahead: active.status.computes > 0 ? undefined : active.id,
     };
@@ -82,7 +82,7 @@ function contradiction(
     ...inside.flatMap(({ status }) => status.peers ?? []).filter((id) => cluster.length > 0 && !cluster.includes(id)),
   ].find((id) => !declared.includes(id));
   if (unread === undefined) return undefined;
-  const message = `${named}, but safekeeper ${unread} has the timeline, too, and cannot be read.`;
+  const message = `${named}, but safekeeper ${unread} has the timeline too, and the operator cannot read its replica. So that list may be out of date.`;
   return { kind: 'MembersUnsure', members: plainMembers(declared), message };
 }
 

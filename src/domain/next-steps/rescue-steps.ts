@@ -143,7 +143,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   }),
   FormerMemberInTheWay: setOldReplicaAside,
   FormerMemberUnreachable: ({ id }) => ({
-    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica that would mislead the pageserver. Bring that safekeeper back; if its disk is lost, start it on an empty disk. If the safekeeper can never run again, name it in spec.replace instead.`,
+    problem: `Safekeeper ${id} was a member before a migration, and may still have an old replica, from which the pageserver could read outdated WAL. Bring that safekeeper back; if its disk is lost, start it on an empty disk. If the safekeeper can never run again, name it in spec.replace instead.`,
     action: { kind: 'ListPods' },
   }),
   MembersDiffer: ({ members }) => ({

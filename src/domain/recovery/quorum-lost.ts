@@ -92,7 +92,7 @@ export function planWithoutDonor(
       mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
       problem,
       (mayGrow
-        ? 'As long as the WAL of the hollow replicas grows, a compute is refilling them. Wait, and do not restart that compute. '
+        ? 'As long as the WAL of the hollow replicas grows, a compute is sending them their missing WAL. Wait, and do not restart that compute. '
         : '') +
         `To restore the timeline by hand instead, while no compute runs: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
         `${unusable.length === 1 ? 'that safekeeper' : 'these safekeepers'} again without the directory. Then use the annotation force-donor to accept the WAL on ${nameHolders(usable)}.`,

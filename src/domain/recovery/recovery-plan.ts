@@ -413,7 +413,7 @@ function planUnreachable(input: PlanInput, members: Members, replicas: readonly 
     ready: 'ReplicaUnreachable',
     stalled: undefined,
     untilMs: input.nowMs + RECHECK_MS,
-    message: `Nothing is known to be lost, but redundancy is unknown without a response from ${unreachable.join(' and ')}.`,
+    message: `Nothing is known to be lost, but the operator has no usable response from ${unreachable.join(' and ')}. So it cannot tell whether every replica is intact.`,
   };
 }
 

@@ -61,6 +61,6 @@ export function whyHoldsUpOthers(view: NextPodView, pod: Pod): Objection | undef
   const why = isReady(pod) ? "this pod's restore container may wait for those pods" : 'this pod is not ready now';
   return {
     message: `the pods with higher numbers would not be created again until this pod is ready (podManagementPolicy OrderedReady), and ${why}`,
-    advice: { text: 'Repair that safekeeper first' },
+    advice: { text: "Repair this pod's safekeeper first" },
   };
 }

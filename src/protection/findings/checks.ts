@@ -252,7 +252,9 @@ function checkRollouts(evidence: Evidence): Finding[] {
     ];
   if (guard === 'Unsupported') {
     const fix = { text: 'Upgrade Kubernetes, or turn spec.protection.guardRollouts off' };
-    return [finding('GuardUnavailable', 'Rollouts are not guarded: that needs Kubernetes 1.30.', fix)];
+    return [
+      finding('GuardUnavailable', 'Rollouts are not guarded: guardRollouts needs Kubernetes 1.30 or later.', fix),
+    ];
   }
   if (spec.protection?.guardRollouts !== true) return [];
   const inState = (state: string) => pods.filter((pod) => rolloutStates.get(pod) === state);

@@ -266,7 +266,8 @@ function checkImage(evidence: Evidence): Finding[] {
     text: `Create a pull secret in namespace ${namespace}, and name it in the spec`,
     action: setting({ imagePullSecrets: [{ name: 'NAME' }] }),
   };
-  const restart = stuck.length > 0 ? [restartOne(evidence, 'Then restart each pod that waits', stuck)] : [];
+  const restart =
+    stuck.length > 0 ? [restartOne(evidence, 'Then restart each pod that cannot pull the image', stuck)] : [];
   return [finding('ImageNotPullable', message, [fix, ...restart])];
 }
 

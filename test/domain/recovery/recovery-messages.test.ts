@@ -83,7 +83,9 @@ test('the only whole replica is not called old, and can be copied when the unusa
   );
   expect(idle).toMatch(/force-donor to accept the WAL on safekeeper 1\.$/);
   expect(idle).not.toMatch(/older|do not restart/);
-  expect(message('Streaming', CORRUPT)).toContain('a compute is refilling them. Wait, and do not restart that compute');
+  expect(message('Streaming', CORRUPT)).toContain(
+    'a compute is sending them their missing WAL. Wait, and do not restart that compute',
+  );
 });
 
 test('the only replica that may be whole is asked for before backups', () => {
@@ -113,6 +115,6 @@ test('a silent member is named as long as nothing is known to be lost', () => {
     kind: 'Wait',
     ready: 'ReplicaUnreachable',
     untilMs: NOW_MS + RECHECK_MS,
-    message: expect.stringMatching(/without a response from safekeeper 3 \(connect ECONNREFUSED\)\.$/),
+    message: expect.stringMatching(/no usable response from safekeeper 3 \(connect ECONNREFUSED\)\. /),
   });
 });

@@ -125,7 +125,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     perform: ({ neon }, { timeline }) => neon.deleteTimeline(timeline!, neon.holdersOf(timeline!)),
   },
   'declares the members': {
-    words: /[Ss]et spec.members to|Name the safekeepers that the compute uses/,
+    words: /[Ss]et spec.members to|Replace it with the ids of the safekeepers/,
     applies: hasTimeline,
     perform: ({ resources }, { timeline }) => resources.editObject(timeline!, { members: timeline!.computeList }),
   },

@@ -92,7 +92,7 @@ describe.each(VARIANTS)('timelines: $inventory, operator restarts: $restarts', (
       await world.pass(20);
       expect([conditionOf(world, 'Available'), conditionOf(world, 'QuorumIntact')]).toEqual(['False', 'Unknown']);
       expect(resources.status.message).toMatch(
-        /^On 1 timeline commits have probably stopped: safekeepers 1 and 2 are unreachable/,
+        /^Commits have probably stopped on 1 timeline: safekeepers 1 and 2 are unreachable/,
       );
       expect(await operator.metric('timelines_unavailable')).toBe(1);
       expect(await operator.metric('timelines_redundancy', { redundancy: 'below' })).toBe(0);

@@ -43,7 +43,7 @@ export function withIgnored(message: string, value: string | undefined): string 
   if (value === undefined) return message;
   const annotation = `The annotation safekeeper.dev/rescue: "${value}" does not start the planned rescue`;
   return parseDecision(value).order === 'Unclear'
-    ? `${annotation}: its value must be one of three: the text in status.rescue.decision, "ID cancel" or "ID retire". ID is the first word of that text. ${message}`
+    ? `${annotation}: its value is not understood. To start the rescue, use the text in status.rescue.decision. To cancel the rescue or retire the timeline, use the first word of that text, followed by "cancel" or "retire". ${message}`
     : `${message} ${annotation}, because it is not a decision for the current plan.`;
 }
 
