@@ -43,9 +43,13 @@ export async function findTimes(
   // Ask the pageserver for the time of the last commit before the replaced WAL. Both histories are the same up to there, so it does not
   // matter which of them the pageserver has.
   const shared = await read(span.fromLsn, limits.fingerprintTimeoutMs);
+  return { ...times, ...timesOfReplacedCommits(plan, span, shared?.lastCommitMs) };
+}
+
+/** When the commits were made that other WAL has replaced. `lastSharedMs` is the time of the last commit that both histories have. */
+function timesOfReplacedCommits(plan: RescuePlan, span: ReplacedSpan, lastSharedMs: number | undefined) {
   return {
-    ...times,
-    lostAfter: startOfLoss(shared?.lastCommitMs, span.untilLsn > span.fromLsn ? span.untilMs : 0),
+    lostAfter: startOfLoss(lastSharedMs, span.untilLsn > span.fromLsn ? span.untilMs : 0),
     lostUntil: isAllThatIsLost(span, plan) ? format(span.untilMs) : undefined,
   };
 }
