@@ -91,14 +91,15 @@ export function judge(observed: Observed, acted: Acted): Judged {
  * Whether a rescue with seeds has begun and not ended (`MemberFacts.isHalfSeeded`). Normally `status.rescue` says so. But that field is
  * lost if somebody deletes the SafekeeperTimeline during the rescue. The result then stays true until one of two things happens:
  * - Another rescue begins. From then on, the state of that rescue decides.
- * - The timeline has all its replicas. If the spec names pageservers, the operator must also have read the pageserver's position, because
- *   only the pageserver shows whether Postgres can start on the seeds.
+ * - The timeline has all its replicas. If the spec names pageservers, the pageserver must also have shown that Postgres can start at its
+ *   position.
  */
-function isHalfSeeded({ record, cluster, ingested }: Observed, { planned, rescuing }: Acted): boolean {
+function isHalfSeeded({ record, cluster, timeline }: Observed, { planned, rescuing }: Acted): boolean {
   const entry = rescuing?.entry;
   if (entry !== undefined && entry.phase !== 'Planned') return needsSeeds(entry);
-  const isPageserverUnread = cluster.pageservers !== undefined && ingested === undefined;
-  return record.memberFacts.isHalfSeeded && (planned.plan.kind !== 'Settled' || isPageserverUnread);
+  const { pageservers } = cluster;
+  const mayLackRecord = pageservers !== undefined && pageservers.positions.ingested(timeline)?.isStartable !== true;
+  return record.memberFacts.isHalfSeeded && (planned.plan.kind !== 'Settled' || mayLackRecord);
 }
 
 function latestPositions({ ingested, record, rescue, clock }: Observed, { planned, rescuing }: Acted) {
