@@ -1,9 +1,11 @@
+import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { version } from '../../package.json';
 import { buildRelease, releases } from '../compatibility/releases.ts';
-import { run } from './commands.ts';
+import { MACHINE, run } from './commands.ts';
 import { Compute, isReal } from './compute.ts';
 import { REPOSITORY } from './markdown.ts';
 import { kubectl, NAMES, SLOW, startNamedSafekeepers, status, untilSafe, volumeOf } from './named-safekeepers.ts';
@@ -34,6 +36,8 @@ beforeAll(async () => {
   await removeAll();
   mkdirSync(EARLIER_CLONE, { recursive: true });
   await buildRelease(EARLIER, EARLIER_CLONE);
+  // The earlier release's image may have an older Node.
+  await promisify(execFile)(MACHINE, ['base', join(EARLIER_CLONE, 'deploy/Dockerfile')]);
   await installEarlier();
   await run('kubectl create namespace neon');
   await startNamedSafekeepers();
