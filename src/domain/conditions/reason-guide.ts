@@ -92,7 +92,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   NoMajorityReachable: {
     todo: 'Bring the unreachable safekeepers back, with their disks.',
-    more: prose`Do not use ${code('force-donor')} unless ${code('QuorumIntact')} is False. While that condition is not False, nothing shows that a commit was lost. If computes still commit, check the network between the operator and the safekeepers.`,
+    more: prose`Use ${code('force-donor')} only if ${code('QuorumIntact')} is False, because otherwise nothing shows that a commit was lost. If computes still commit, check the network between the operator and the safekeepers.`,
   },
   AllReplicasLost: {
     todo: 'Keep computes and pageservers running: they have all that is left.',
