@@ -1,13 +1,13 @@
 import type { Clock } from '../../../base/clock.ts';
 import { Semaphore } from '../../../base/concurrency.ts';
 import { aborted, startDeadline } from '../../../base/deadline.ts';
-import { describeError, Failure } from '../../../base/failure.ts';
+import { describeError } from '../../../base/failure.ts';
 import { limits } from '../../../base/limits.ts';
 import { formatTenantTimelineId, type TenantId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
-import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../../../domain/lsn.ts';
+import { INVALID_LSN, type Lsn } from '../../../domain/lsn.ts';
 import type { PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
 import type { BranchPoint, Ingested } from '../../../domain/history/ingested.ts';
-import type { Lineage, ShardTimeline } from '../../../safekeeper/pageserver.ts';
+import { type Family, readShards, type TenantPositions } from './read-shards.ts';
 import { LASTING_MS, type ShardDirectory } from './shard-directory.ts';
 
 export interface PositionsOptions {
@@ -56,12 +56,6 @@ interface TenantReading {
   readonly timelines: ReadonlyMap<TimelineId, Known | 'Inactive'>;
   readonly family: Family | undefined;
   readonly problem: string | undefined;
-}
-
-/** The branch tree of a tenant's timelines, including timelines that are archived or not active. */
-interface Family {
-  readonly ancestors: ReadonlyMap<TimelineId, BranchPoint>;
-  readonly branches: ReadonlyMap<TimelineId, readonly BranchPoint[]>;
 }
 
 const SWEEP_INTERVAL_MS = 5 * 60_000;
@@ -331,13 +325,7 @@ export class Positions {
   private async readTenant(tenantId: TenantId): Promise<void> {
     const { directory, clock, closed } = this.options;
     const readAtMs = clock.monotonicMs();
-    const read = async () => {
-      const shards = directory.shardsOf(tenantId);
-      const lists = await Promise.all(shards.map((shard) => shard.client.timelinesOf(shard, closed)));
-      const archived = await shards[0]?.client.offloadedOf(shards[0], closed).catch(ignoreMissingRoute);
-      return { lists, family: familyOf([...(lists[0] ?? []), ...(archived ?? [])]) };
-    };
-    const found = await read().catch(describeError);
+    const found = await readShards(directory, tenantId, closed).catch(describeError);
     const before = this.tenants.get(tenantId);
     if ((before?.readAtMs ?? readAtMs) > readAtMs) return;
     if (typeof found === 'string') {
@@ -353,21 +341,15 @@ export class Positions {
       return;
     }
     if ((before?.timelines.size ?? 0) === 0) this.options.onFound(tenantId);
-    this.keep(tenantId, readAtMs, found.lists, found.family);
+    this.keep(tenantId, readAtMs, found);
   }
 
-  private keep(
-    tenantId: TenantId,
-    readAtMs: number,
-    lists: readonly (readonly ShardTimeline[])[],
-    family: Family | undefined,
-  ): void {
+  private keep(tenantId: TenantId, readAtMs: number, { positions, family }: TenantPositions): void {
     const { onMoved, offeredLsn } = this.options;
     const before = this.tenants.get(tenantId);
     const timelines = new Map<TimelineId, Known | 'Inactive'>();
     this.tenants.set(tenantId, { readAtMs, timelines, family, problem: undefined });
-    for (const [timelineId, shards] of byTimeline(lists)) {
-      const position = shards.length === lists.length ? sumUp(shards, family?.branches.get(timelineId)) : undefined;
+    for (const [timelineId, position] of positions) {
       if (position === undefined) {
         timelines.set(timelineId, 'Inactive');
         continue;
@@ -411,48 +393,4 @@ function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: 
  */
 function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
   return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;
-}
-
-function byTimeline(lists: readonly (readonly ShardTimeline[])[]): Map<TimelineId, ShardTimeline[]> {
-  return Map.groupBy(lists.flat(), ({ timelineId }) => timelineId);
-}
-
-/** Ignores the 404 with which a pageserver responds if its Neon is too old to archive timelines. */
-function ignoreMissingRoute(error: unknown): undefined {
-  if (!(error instanceof Failure) || error.reason !== 'TenantNotFound') throw error;
-}
-
-/** Indexes the tenant's branches. Undefined if there is no branch, which saves memory. */
-function familyOf(timelines: readonly Lineage[]): Family | undefined {
-  const ancestors = new Map(
-    timelines.flatMap(({ timelineId, ancestor }) => (ancestor === undefined ? [] : [[timelineId, ancestor] as const])),
-  );
-  const branches = new Map<TimelineId, BranchPoint[]>();
-  for (const [timelineId, ancestor] of ancestors) {
-    const siblings = branches.get(ancestor.timelineId) ?? [];
-    siblings.push({ timelineId, lsn: ancestor.lsn });
-    branches.set(ancestor.timelineId, siblings);
-  }
-  return ancestors.size === 0 ? undefined : { ancestors, branches };
-}
-
-/** Combines the positions of a timeline's shards. Undefined while a shard does not serve the timeline. */
-function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches']): PageserverPosition | undefined {
-  const [first] = shards;
-  if (first === undefined || shards.some((each) => !each.isActive || each.lastRecordLsn === INVALID_LSN))
-    return undefined;
-  const ends = shards.map(({ lastRecordLsn }) => lastRecordLsn);
-  return {
-    lowestLsn: ends.reduce(minLsn),
-    highestLsn: ends.reduce(maxLsn),
-    uploadedLsn: shards.map(({ uploadedLsn }) => uploadedLsn).reduce(minLsn),
-    isUnwritten: shards.every(({ isUnwritten }) => isUnwritten),
-    isSharded: shards.length > 1,
-    isUploaded: shards.every(({ uploadedLsn, lastRecordLsn }) => uploadedLsn >= lastRecordLsn),
-    // Ask only shard 0 whether a compute can start, because the compute gets its base backup from that shard.
-    isStartable: first.isStartable,
-    pgVersion: first.pgVersion,
-    startedMs: first.startedMs,
-    branches,
-  };
 }
