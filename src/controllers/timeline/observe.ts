@@ -45,8 +45,7 @@ export async function observe(
   if (isRequested) retryAtOnce(context);
   if (isRequested || record.isStale) tracking.disks.expire();
 
-  if (record.verdict === undefined && !record.isInherited)
-    await cluster.pageservers?.positions.readNew(context.timeline, signal);
+  if (record.verdict === undefined) await readFirstPosition(context, signal);
 
   const ids = replicasToRead(context);
   const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
@@ -62,6 +61,24 @@ export async function observe(
   const checked =
     known === undefined ? await checkPageserverHistory(context, observation, ingested, signal) : undefined;
   return { ...context, observation, readAtMs, ingested: checked, ownership };
+}
+
+/**
+ * Waits for the pageserver's position before the timeline's first reconcile, in two cases:
+ * - No operator has seen the timeline before, so there is no baseline that could show a loss.
+ * - The timeline's rescue was interrupted. Only the pageserver shows whether Postgres can start on the replicas of that rescue.
+ */
+async function readFirstPosition(context: ReconcileContext, signal: AbortSignal): Promise<void> {
+  const { cluster, record, timeline } = context;
+  const positions = cluster.pageservers?.positions;
+  if (!record.isInherited) await positions?.readNew(timeline, signal);
+  else if (isRescueLost(context) && positions?.ingested(timeline) === undefined)
+    await positions?.readNow(timeline, signal);
+}
+
+/** Whether a rescue with seeds has begun, but will never finish, because its state was deleted together with the SafekeeperTimeline. */
+function isRescueLost({ record, rescue }: ReconcileContext): boolean {
+  return rescue === undefined && record.memberFacts.isHalfSeeded;
 }
 
 /** Reads the replicas, unless their statuses are already `known`, and compares their WAL with the baseline and with the pageserver. */
@@ -173,14 +190,12 @@ function lastIngested(context: ReconcileContext): Ingested | undefined {
 }
 
 /**
- * The pageserver's last known position. The result has `lacksRecord` set if both of these hold:
- * - Postgres cannot start at that position until one more WAL record is written. A rescue with seeds normally writes that record.
- * - Such a rescue has begun, but will never finish, because its SafekeeperTimeline was deleted together with the rescue's state.
+ * The pageserver's last known position. The result has `lacksRecord` set if Postgres cannot start at that position until one more WAL
+ * record is written, and the rescue that should have written that record will never finish.
  */
-function lastPosition({ cluster, timeline, record, rescue }: ReconcileContext): PageserverPosition | undefined {
-  const read = cluster.pageservers?.positions.ingested(timeline);
-  const isRescueLost = rescue === undefined && record.memberFacts.isHalfSeeded;
-  return isRescueLost && read?.isStartable === false ? { ...read, lacksRecord: true } : read;
+function lastPosition(context: ReconcileContext): PageserverPosition | undefined {
+  const read = context.cluster.pageservers?.positions.ingested(context.timeline);
+  return isRescueLost(context) && read?.isStartable === false ? { ...read, lacksRecord: true } : read;
 }
 
 function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): boolean {

@@ -13,15 +13,17 @@ import type { RescueStep, RescueWait } from '../../../domain/rescue/steps.ts';
 
 const UPLOADS = 'makes the pageserver upload its data to remote storage';
 
-export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): string {
-  const what = replicas.every(({ state }) => state === 'Lost')
-    ? 'No member has this timeline any more.'
-    : `Too few intact replicas are left (${summary(replicas)}).`;
-  const ahead =
-    plan.survivor === undefined && plan.source === undefined && plan.pageserverLsn !== undefined
-      ? ` No replica is known to have the pageserver's WAL up to ${formatLsn(plan.pageserverLsn)}, so no replica can be copied to the others. If you keep using the remaining replicas without a rescue, the database may fail to start.`
-      : '';
-  return what + ahead;
+export function describeLoss(
+  { replicas, ingested }: RescueInput,
+  { survivor, source, pageserverLsn }: RescuePlan,
+): string {
+  if (replicas.every(({ state }) => state === 'Lost')) return 'No member has this timeline any more.';
+  const tooFew = `Too few intact replicas are left (${summary(replicas)}).`;
+  if (survivor !== undefined || source !== undefined || pageserverLsn === undefined) return tooFew;
+  const position = formatLsn(pageserverLsn);
+  return ingested?.lacksRecord === true
+    ? `${tooFew} An earlier rescue was interrupted before it wrote the WAL record that Postgres needs to start at ${position}.`
+    : `${tooFew} No replica is known to have the pageserver's WAL up to ${position}, so no replica can be copied to the others. If you keep using the remaining replicas without a rescue, the database may fail to start.`;
 }
 
 /** Why the timeline is retired, worded to follow "Retired: ". */
