@@ -25,7 +25,14 @@ const BASELINE = baselineOf(upTo(OLD_END), {
 
 /** Each safekeeper hashes to what `bytes` says, or fails in that way. */
 async function read(answer, bytes: readonly string[], options = {}) {
-  const { isOffloaded = false, baseline = BASELINE, hollow = [], third = answer } = options;
+  const {
+    isOffloaded = false,
+    baseline = BASELINE,
+    hollow = [],
+    third = answer,
+    isStale = false,
+    startedMs = 0,
+  } = options;
   const requests: string[] = [];
   const clientOf = (own: string) => ({
     walPlacement: async () => (requests.push('placement'), { isOffloaded }),
@@ -42,8 +49,12 @@ async function read(answer, bytes: readonly string[], options = {}) {
   const ids = [1n, 2n, 3n];
   const before = upTo(OLD_END).status;
   const context = {
-    cluster: { safekeepers: new Map(ids.map((id, at) => [id, { client: clientOf(bytes[at]!) }])) },
+    cluster: {
+      safekeepers: new Map(ids.map((id, at) => [id, { client: clientOf(bytes[at]!) }])),
+      inventory: { views: new Map(ids.map((id) => [id, { process: startedMs }])) },
+    },
     record: {
+      isStale,
       memberFacts: { ...NO_MEMBER_FACTS, hollow },
       positions: { baseline, replicas: new Map(ids.map((id) => [id, before])) },
     },
@@ -64,6 +75,23 @@ const all = (value: string) => [value, value, value];
 test('an idle timeline costs no request, also without a fingerprint', async () => {
   expect((await read(upTo(OLD_END), all('first'))).requests).toEqual([]);
   expect((await read(upTo(OLD_END), all('first'), { baseline: baselineOf(upTo(OLD_END)) })).requests).toEqual([]);
+});
+
+test('an idle timeline is checked once after its safekeepers have restarted', async () => {
+  const restarted = { isStale: true, startedMs: 2 };
+  expect(await read(upTo(OLD_END), all('second'), restarted)).toMatchObject({ kinds: all('Other'), hasConflict: true });
+  expect(await read(upTo(OLD_END), all('first'), restarted)).toMatchObject({
+    kinds: all('Extension'),
+    hasConflict: false,
+  });
+  expect((await read(upTo(OLD_END), all('first'), { ...restarted, isOffloaded: true })).requests).toEqual(
+    all('placement'),
+  );
+  expect((await read(upTo(OLD_END), all('first'), { ...restarted, isStale: false })).requests).toEqual([]);
+});
+
+test("an idle timeline costs no request after the operator's own restart", async () => {
+  expect((await read(upTo(OLD_END), all('first'), { isStale: true })).requests).toEqual([]);
 });
 
 test('an offloaded timeline is not woken, and raises no alarm', async () => {

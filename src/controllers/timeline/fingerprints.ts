@@ -22,12 +22,13 @@ export async function withFingerprints(
   signal: AbortSignal,
 ): Promise<Observation> {
   const { record, rescue } = context;
+  const holders = answersOf(observation);
   const known = {
     ...recall(record.memberFacts, record.positions),
     isRescued: hasOpenRescue(context),
     awaited: awaitedCommits(rescue),
+    mayHaveOtherDisk: mayHaveOtherDisk(context, holders),
   };
-  const holders = answersOf(observation);
   const windows = windowsToRead(known, holders);
   if (windows.length === 0) return observation;
 
@@ -61,6 +62,16 @@ export async function withFingerprints(
 /** Whether a rescue is planned or under way. */
 export function hasOpenRescue({ status, rescue }: ReconcileContext): boolean {
   return status.rescue?.phase === 'Planned' || isUnderWay(rescue);
+}
+
+/**
+ * Whether one of the safekeepers has restarted since the baseline's fingerprint was taken. A safekeeper cannot get another disk without a
+ * restart. A safekeeper's restart marks the last reconcile as out of date, and so does the operator's own restart. The result is true only
+ * while that mark is set, so the fingerprint is not checked again at every read.
+ */
+function mayHaveOtherDisk({ cluster, record }: ReconcileContext, holders: readonly Holder[]): boolean {
+  const takenAtMs = record.positions.baseline?.fingerprint?.readAtMs ?? Number.POSITIVE_INFINITY;
+  return record.isStale && holders.some(({ id }) => (cluster.inventory.views.get(id)?.process ?? 0) > takenAtMs);
 }
 
 async function readFingerprints(

@@ -27,6 +27,11 @@ export interface Remembered {
    * were lost.
    */
   readonly awaited?: WalWindow | undefined;
+  /**
+   * Whether a safekeeper may have got another disk since the baseline's fingerprint was last checked. Such a disk can have another history
+   * that ends at exactly the same LSN, so unchanged positions do not show that the replica is unchanged.
+   */
+  readonly mayHaveOtherDisk?: boolean;
 }
 
 /**
@@ -44,7 +49,8 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   const { baseline, isRescued } = known;
   const holders = all.filter(({ status }) => hasWal(status));
   const isWritten = holders.some(({ status }) => status.compute === 'Streaming');
-  if (!holders.some((each) => hasChanged(known, each) || (isWritten && baseline?.fingerprint === undefined))) return [];
+  if (!holders.some((each) => hasChanged(known, each) || (isWritten && baseline?.fingerprint === undefined)))
+    return known.mayHaveOtherDisk === true && baseline?.fingerprint !== undefined ? [baseline.fingerprint] : [];
   const endLsn = baseline?.endLsn ?? INVALID_LSN;
   const highestLsn = holders.map(({ status }) => committedEnd(status)).reduce(maxLsn);
   // The range of the next fingerprint must end within the WAL of at least two replicas, so that their digests can be compared. Otherwise

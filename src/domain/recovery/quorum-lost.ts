@@ -17,13 +17,14 @@ const COPY_FIRST =
 /** The plan for a timeline in which two different histories were committed; undefined for any other timeline. */
 export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | undefined {
   if (baseline?.conflict === undefined) return undefined;
-  const sides = baseline.conflict.map(
+  const [first, second] = baseline.conflict.map(
     ({ term, lsn }) =>
-      `one begins in ${term === INITIAL_TERM ? 'an unknown term' : `term ${term}`} and ends at ${formatLsn(lsn)}`,
+      `begins in ${term === INITIAL_TERM ? 'an unknown term' : `term ${term}`} and ends at ${formatLsn(lsn)}`,
   );
+  const sides = first === second ? `each ${first}, but their bytes differ` : `one ${first}, and the other ${second}`;
   return blocked(
     'QuorumLost',
-    `Two different histories of WAL were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`,
+    `Two different histories of WAL were committed after ${formatLsn(baseline.endLsn)}: ${sides}. Only one can go on, and no replica is replaced until you decide.`,
     'Rescue',
     { kind: 'TwoHistories' },
   );
