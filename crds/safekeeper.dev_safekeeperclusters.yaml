@@ -590,8 +590,9 @@ spec:
                       minimum: 1
                       type: integer
                     maxRate:
-                      description: Limit for the average rate of all copies to one safekeeper, in bytes a second. A running copy is not slowed
-                        down; instead the next copy starts later. When absent, there is no limit.
+                      description: Limit for the average rate of all copies to one safekeeper, in bytes a second. The restore container slows
+                        its copies down. The operator cannot slow a pull down, and starts the next pull later. When
+                        absent, there is no limit.
                       maxLength: 128
                       pattern: ^([1-9][0-9]{0,14}|([1-9][0-9]{0,14}([.][0-9]+)?|0?[.]0*[1-9][0-9]*)( ?[kKMGT]i?|[eE][+]?[0-9]{1,2}))(
                         ?B)?(/s)?$

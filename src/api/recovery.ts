@@ -68,8 +68,8 @@ export const recoverySchema = z
     maxPerDonor: whole(1, 64).describe('The most copies that one safekeeper may send at once.').prefault(4),
     maxRate: byteSize()
       .describe(
-        'Limit for the average rate of all copies to one safekeeper, in bytes a second. A running copy is not slowed ' +
-          'down; instead the next copy starts later. When absent, there is no limit.',
+        'Limit for the average rate of all copies to one safekeeper, in bytes a second. The restore container slows ' +
+          'its copies down. The operator cannot slow a pull down, and starts the next pull later. When absent, there is no limit.',
       )
       .optional(),
     pullTimeout: pullTimeout.prefault('30m'),

@@ -10,6 +10,7 @@ import type { Site } from './site.ts';
 const ROUNDS = Number(process.env['ROUNDS'] || 3);
 const BULK_MIB = 200;
 const REFILL_MIB = 1_024;
+const REFILL_MIB_PER_SECOND = 20;
 const LAG_MIB = 64;
 const LAG_BYTES_PER_SECOND = 10 * 2 ** 20;
 const WINDOW_S = 5;
@@ -74,6 +75,36 @@ function compareThroughput(site: Site, what: string, ratios: readonly number[]):
   site.measure(what, median(ratios));
   site.measure('at least', Math.min(...ratios));
   site.measure('at most', Math.max(...ratios));
+}
+
+async function refillUnderPgbench(site: Site): Promise<void> {
+  const { main } = site;
+  await fill(main, REFILL_MIB);
+  await main.untilIngested();
+  const pgbench = await site.startPgbench();
+  const rests = [await timed(() => sleep(WINDOW_S))];
+  const refills: Window[] = [];
+  for (let round = 0; round < ROUNDS; round++) {
+    const safekeeper = site.safekeeper(IDS[round % IDS.length]!);
+    await safekeeper.replaceDisk();
+    refills.push(await timed(() => withCores(site, 'during a refill', () => safekeeper.start())));
+    site.measure('seconds for a refill', safekeeper.lastRestoreS);
+    await site.untilWhole();
+    await main.untilLevel();
+    rests.push(await timed(() => withCores(site, 'without one', () => sleep(WINDOW_S))));
+  }
+  const timesS = await pgbench.stop();
+  const usual = (round: number) => (perSecond(timesS, rests[round]!) + perSecond(timesS, rests[round + 1]!)) / 2;
+  const ratios = refills.map((refill, round) => perSecond(timesS, refill) / usual(round));
+  compareThroughput(site, 'of the throughput during a refill', ratios);
+  const pauses = refills.map(({ fromS, untilS }) => longestGap(timesS, fromS, untilS));
+  const pausedShares = refills.map(({ fromS, untilS }, round) => pauses[round]! / (untilS - fromS));
+  site.measure('seconds of paused commits', Math.max(...pauses));
+  site.measure('of a refill is that pause', median(pausedShares));
+  site.measure(
+    'of the throughput outside that pause',
+    median(ratios.map((ratio, round) => ratio / (1 - pausedShares[round]!))),
+  );
 }
 
 export const LOAD_HISTORIES: Readonly<Record<string, History>> = {
@@ -213,34 +244,17 @@ export const LOAD_HISTORIES: Readonly<Record<string, History>> = {
   'under load: 1 GiB is refilled under pgbench': {
     needsOperator: true,
     hasRemoteStorage: false,
+    play: refillUnderPgbench,
+  },
+
+  'under load: 1 GiB is refilled under pgbench, with a limit on the rate': {
+    needsOperator: true,
+    hasRemoteStorage: false,
     async play(site) {
-      const { main } = site;
-      await fill(main, REFILL_MIB);
-      await main.untilIngested();
-      const pgbench = await site.startPgbench();
-      const rests = [await timed(() => sleep(WINDOW_S))];
-      const refills: Window[] = [];
-      for (let round = 0; round < ROUNDS; round++) {
-        const safekeeper = site.safekeeper(IDS[round % IDS.length]!);
-        await safekeeper.replaceDisk();
-        refills.push(await timed(() => withCores(site, 'during a refill', () => safekeeper.start())));
-        site.measure('seconds for a refill', safekeeper.lastRestoreS);
-        await site.untilWhole();
-        await main.untilLevel();
-        rests.push(await timed(() => withCores(site, 'without one', () => sleep(WINDOW_S))));
-      }
-      const timesS = await pgbench.stop();
-      const usual = (round: number) => (perSecond(timesS, rests[round]!) + perSecond(timesS, rests[round + 1]!)) / 2;
-      const ratios = refills.map((refill, round) => perSecond(timesS, refill) / usual(round));
-      compareThroughput(site, 'of the throughput during a refill', ratios);
-      const pauses = refills.map(({ fromS, untilS }) => longestGap(timesS, fromS, untilS));
-      const pausedShares = refills.map(({ fromS, untilS }, round) => pauses[round]! / (untilS - fromS));
-      site.measure('seconds of paused commits', Math.max(...pauses));
-      site.measure('of a refill is that pause', median(pausedShares));
-      site.measure(
-        'of the throughput outside that pause',
-        median(ratios.map((ratio, round) => ratio / (1 - pausedShares[round]!))),
-      );
+      await site.kubernetes!.editCluster({ recovery: { maxRate: `${REFILL_MIB_PER_SECOND}Mi` } });
+      await refillUnderPgbench(site);
+      if (site.safekeeper(1).lastRestoreS < (0.9 * REFILL_MIB) / REFILL_MIB_PER_SECOND)
+        throw new Error('restore has copied faster than spec.recovery.maxRate allows');
     },
   },
 
