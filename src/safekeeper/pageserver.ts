@@ -42,7 +42,9 @@ export interface ShardTimeline {
 export type Lineage = Pick<ShardTimeline, 'timelineId' | 'ancestor'>;
 
 const { lsn, timelineId, u32 } = decoders;
-const TIME_BYTES_MAX = 64 * 1024;
+const SHORT_BODY_BYTES_MAX = 64 * 1024;
+/** A tar archive without files is two blocks of zeros. */
+const EMPTY_TAR = '\0'.repeat(1024);
 
 const shardId = scalar('a tenant id, with or without a shard', (json) => {
   const [id, tenant = '', number = '0', count = '0'] =
@@ -143,7 +145,7 @@ export class PageserverClient {
     timeoutMs: number = limits.probeTimeoutMs,
   ) {
     const path = `/v1/tenant/${shard.id}/timeline/${timeline}/get_timestamp_of_lsn?lsn=${formatLsn(at)}`;
-    const bounds = { timeoutMs, bodyBytesMax: TIME_BYTES_MAX };
+    const bounds = { timeoutMs, bodyBytesMax: SHORT_BODY_BYTES_MAX };
     const response = await this.http.request({ ...bounds, method: 'GET', url: this.url + path }, signal);
     const written = response.status === 200 ? response.text.replaceAll('"', '') : '';
     const [lastCommitMs, lastCommitUs] = [parseTime(written), parseMicroseconds(written)];
@@ -172,6 +174,20 @@ export class PageserverClient {
       { method: 'PATCH', body, headers: { 'content-type': 'application/json' } },
       signal,
     );
+  }
+
+  /**
+   * Makes the pageserver write the timeline's data from memory to a file, which it then uploads. False if the pageserver refuses: its
+   * position is no longer `position`, the tenant is sharded, or its Neon lacks this route.
+   *
+   * Neon's route `checkpoint` exists only in test builds. But `import_wal` is in every build, and ends with the same flush. This request
+   * imports nothing: the archive has no files, and the range of WAL ends before it begins.
+   */
+  async flush({ tenantId, timelineId }: TenantTimelineId, position: Lsn, signal: AbortSignal): Promise<boolean> {
+    const range = `start_lsn=${formatLsn(position)}&end_lsn=${formatLsn(INVALID_LSN)}`;
+    const url = `${this.url}/v1/tenant/${tenantId}/timeline/${timelineId}/import_wal?${range}`;
+    const bounds = { timeoutMs: limits.probeTimeoutMs, bodyBytesMax: SHORT_BODY_BYTES_MAX };
+    return (await this.http.request({ ...bounds, method: 'PUT', url, body: EMPTY_TAR }, signal)).status === 200;
   }
 
   /** Attaches the shard again, which drops what it has in memory. */

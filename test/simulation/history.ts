@@ -240,6 +240,7 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     suits: ({ pageserver, isProtected }) => pageserver && !isProtected,
     steps: () => ['joinAfterLag', 'calm'],
   },
+  quickFlush: { chance: 0.75, suits: hasPageserver, setup: () => ({ flushesOnRequest: true }) },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

@@ -53,6 +53,11 @@ export interface Setup extends NeonOptions {
    * `Dropped` as by a dead machine; a storage controller that is down then drops requests too. With `Never` it responds by itself.
    */
   readonly asksPageserver: 'Never' | 'Refused' | 'Dropped';
+  /**
+   * The pageserver of an unsharded tenant uploads at once when it is asked to import no WAL. Otherwise it lacks that route, and says so
+   * without delay, so that saved histories keep the order of their events.
+   */
+  readonly flushesOnRequest: boolean;
   readonly autoRescue: boolean;
   /** Nodes with local volumes, and who creates the pods; needs protection. */
   readonly nodes: 'None' | 'Parallel' | 'OrderedReady' | 'Deployments';
@@ -101,6 +106,7 @@ export const PLAIN_SETUP: Setup = {
   hasShards: false,
   forgetsPrevious: false,
   asksPageserver: 'Never',
+  flushesOnRequest: false,
   autoRescue: false,
   nodes: 'None',
   replacesVolumes: false,

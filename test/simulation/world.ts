@@ -63,6 +63,7 @@ export class World {
     this.random = new Random(seed).fork();
     this.network = new Network(this.time, this.random.fork(), (origin) => this.connect(origin));
     this.network.hasSlowDigests = setup.slowDigests;
+    this.network.hasFlushes = setup.flushesOnRequest;
     this.network.connectBeside = connectWalService;
     this.neon = new Neon(setup, this.time, this.random.fork());
     if (setup.pageserver) new Pageserver(this).hasRemoteStorage = setup.remoteWal;

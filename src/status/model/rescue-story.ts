@@ -244,7 +244,7 @@ function whatChanges({ restarts = [], deletes, absent, pageserverLsn, foreignTer
     deletes.length > 0 &&
       `the outdated replicas of ${nameSafekeepers(deletes)} are deleted after the pageserver has uploaded their WAL; if a compute starts on those replicas in the meantime, its commits are lost`,
     pageserverLsn !== undefined &&
-      "to force an upload, the tenant's checkpoint_timeout is changed temporarily; if necessary, the tenant is attached to its pageserver again",
+      "the pageserver is made to upload its data; if necessary for that, the tenant's checkpoint_timeout is changed temporarily, or the tenant is attached to its pageserver again",
   ];
 }
 

@@ -217,6 +217,39 @@ test.each([
   expect(all.changes().map(({ body }) => body.replace(TENANT, 'TENANT'))).toEqual(bodies);
 });
 
+test('a flush imports no WAL, and is not requested of a sharded tenant', async () => {
+  await using whole = await pageservers({ '/tenant': [shard()], '/timeline': [info('0/30', '0/20')] });
+  expect(await whole.uploads.flush(ID, 0x30n, signal)).toBe(true);
+  expect(whole.changes()).toMatchObject([
+    {
+      method: 'PUT',
+      path: `/v1/tenant/${TENANT}/timeline/${TIMELINE}/import_wal?start_lsn=0/30&end_lsn=0/0`,
+      body: '\0'.repeat(1024),
+    },
+  ]);
+  await using sharded = await pageservers({
+    '/tenant': [shard('-0002'), shard('-0102')],
+    '/timeline': [info('0/30', '0/20')],
+  });
+  expect(await sharded.uploads.flush(ID, 0x30n, signal)).toBe(false);
+  expect(sharded.changes()).toEqual([]);
+});
+
+test.each([404, 500, 'no response'])('a flush that gets %s has not happened', async (status) => {
+  const http = {
+    async request({ method }) {
+      if (method === 'GET') return { status: 200, text: JSON.stringify([shard()]) };
+      if (typeof status === 'number') return { status, text: '' };
+      throw new Failure('DeadlineExceeded', 'it took too long');
+    },
+  };
+  const directory = new ShardDirectory({ http, findUrls: async () => ['http://pageserver'], clock: systemClock });
+  await directory.refresh(signal);
+  expect(await new Uploads({ directory, controller: undefined, clock: systemClock }).flush(ID, 0x30n, signal)).toBe(
+    false,
+  );
+});
+
 test.each([
   [false, 0],
   [true, 1],

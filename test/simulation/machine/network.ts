@@ -44,6 +44,8 @@ export class Network {
   /** The share of messages that is lost, and the share that is late. */
   readonly faults = { lost: 0, late: 0 };
   hasSlowDigests = false;
+  /** See `Setup.flushesOnRequest`. */
+  hasFlushes = false;
   /** Speaks another protocol than HTTP, whose messages `post` carries. */
   connectBeside: ((post: (path: string, body: string) => Promise<Response>) => object) | undefined;
   /** Told of each request when its server has handled it. */
@@ -86,6 +88,7 @@ export class Network {
   private exchange(sent: HttpRequest, signal: AbortSignal): Promise<Response & HttpResponse> {
     const { method, url, timeoutMs } = sent;
     const [, origin = '', path = '', query = ''] = /^(\w+:\/\/[^/]+)([^?]*)\??(.*)$/.exec(url) ?? [];
+    if (!this.hasFlushes && path.endsWith('/import_wal')) return Promise.resolve({ headers: {}, ...NO_ROUTE });
     const isFingerprint = timeoutMs === limits.fingerprintTimeoutMs;
     const isInstant = isFingerprint && !this.hasSlowDigests;
     const request: Request = { ...sent, path, query, isAbandoned: false, isFingerprint, isInstant };

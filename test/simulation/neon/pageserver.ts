@@ -258,6 +258,7 @@ export class Pageserver {
       return json({ tenant_specific_overrides: { checkpoint_timeout: this.timeoutOf(tenantId!) } });
     if (path.endsWith('/layer'))
       return json({ in_memory_layers: this.hasData(this.neon.timeline(path.split('/').at(-2))!) ? [{}] : [] });
+    if (path.endsWith('/import_wal')) return this.flush(this.neon.timeline(path.split('/').at(-2))!, query);
     if (path === `${tenant}/reset`) return json(this.dropMemory() ?? null);
     if (method !== 'PATCH' || path !== '/v1/tenant/config')
       return method === 'GET' ? NO_ROUTE : refusal(400, 'unexpected');
@@ -266,6 +267,14 @@ export class Pageserver {
     else this.otherTimeouts.set(tenantId!, timeout);
     return json(null);
   };
+
+  private flush(timeline: Timeline, query: string) {
+    if (this.isSharded || !this.listed(timeline.tenantId).includes(timeline)) return refusal(404, 'not found');
+    if (query !== `start_lsn=${formatPosition(this.of(timeline).memory)}&end_lsn=0/0`)
+      return refusal(500, 'timeline does not start from the same lsn');
+    this.upload((each) => each === timeline);
+    return json(null);
+  }
 
   private timeoutOf(tenantId: string): string | undefined {
     return tenantId === TENANT_ID ? this.checkpointTimeout : this.otherTimeouts.get(tenantId);

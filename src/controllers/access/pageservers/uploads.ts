@@ -3,6 +3,7 @@ import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../../base/clock.ts';
 import { Failure } from '../../../base/failure.ts';
 import type { TenantId, TenantTimelineId, TimelineId } from '../../../domain/ids.ts';
+import type { Lsn } from '../../../domain/lsn.ts';
 import type { PageserverClient } from '../../../safekeeper/pageserver.ts';
 import { forcedInPlaceOf, isForced, replacedBy } from './forced-timeout.ts';
 import type { ShardDirectory } from './shard-directory.ts';
@@ -44,6 +45,21 @@ export class Uploads {
 
   constructor(options: UploadsOptions) {
     this.options = options;
+  }
+
+  /**
+   * Asks the pageserver to upload the timeline's WAL at once. `position` is the LSN up to which the pageserver has read. False if the
+   * pageserver refuses or does not respond in time. The caller then has to use {@link force}, which is slower.
+   */
+  async flush(timeline: TenantTimelineId, position: Lsn, signal: AbortSignal): Promise<boolean> {
+    const [shard] = this.options.directory.shardsOf(timeline.tenantId);
+    // Neon cannot address a shard in this request.
+    if (shard?.id !== timeline.tenantId) return false;
+    return await shard.client.flush(timeline, position, signal).catch((error: unknown) => {
+      signal.throwIfAborted();
+      if (!(error instanceof Failure)) throw error;
+      return false;
+    });
   }
 
   /** The tenant's current `checkpoint_timeout`, which may be the short one that a rescue sets. Empty if the tenant has none. */

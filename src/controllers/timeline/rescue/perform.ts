@@ -95,17 +95,21 @@ async function exclude(observed: Observed, { id, seed }: Extract<Change, { kind:
 }
 
 /**
- * Makes the pageserver upload, by shortening the tenant's `checkpoint_timeout`. This function has to be called twice. The first call only
- * notes the setting's original value in the returned rescue, which the caller stores in the status. The second call shortens the setting.
- * Because the original value is stored first, it can be put back even after a crash of the operator. If the rescue of another timeline has
- * already shortened the setting, that other rescue is the one that puts the original value back.
+ * Makes the pageserver upload. If the pageserver refuses to do so at once, the tenant's `checkpoint_timeout` is shortened instead.
+ *
+ * Shortening the setting takes two calls of this function. The first call only notes the setting's original value in the returned rescue,
+ * which the caller stores in the status. The second call shortens the setting. Because the original value is stored first, it can be put
+ * back even after a crash of the operator. If the rescue of another timeline has already shortened the setting, that other rescue is the
+ * one that puts the original value back.
  */
 async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
   const { cluster, timeline } = observed;
   const uploads = uploadsOf(observed);
   uploads.watch(timeline.tenantId);
-  const setting = await uploads.setting(timeline.tenantId, signal);
-  if (!isForced(setting)) {
+  const position = cluster.pageservers?.positions.ingested(timeline)?.highestLsn;
+  const isFlushed = position !== undefined && (await uploads.flush(timeline, position, signal));
+  const setting = isFlushed ? undefined : await uploads.setting(timeline.tenantId, signal);
+  if (setting !== undefined && !isForced(setting)) {
     if (setting !== rescue.checkpointTimeout) return { ...rescue, checkpointTimeout: setting };
     await uploads.force(timeline.tenantId, setting, signal);
   }
