@@ -53,9 +53,11 @@ export interface Baseline extends History {
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
-   * Set when a rescue or `force-donor` chooses the history with which the timeline goes on. The value is the LSN at which the choice
-   * applies: where two conflicting histories diverge, where the chosen replica's WAL ends, or where the seeds begin. Only the latest choice
-   * is stored. Every other history that diverges from the chosen one at or before this LSN counts as given up.
+   * Set when a rescue or `force-donor` chooses the history with which the timeline goes on. Any other history that diverges from the chosen
+   * one at or before this LSN counts as given up. Only the latest choice is stored. The LSN depends on what was chosen:
+   * - One of two conflicting histories: the LSN at which they diverge.
+   * - One replica: the end of its WAL.
+   * - New, empty replicas (seeds): the LSN at which they begin.
    */
   readonly decidedLsn?: Lsn | undefined;
   /**
@@ -64,15 +66,18 @@ export interface Baseline extends History {
    */
   readonly resumedTerm?: Term | undefined;
   /**
-   * The furthest known end of the WAL that rescues have given up. Safekeepers may still report a `peer_horizon_lsn` that refers to that
-   * WAL. The field becomes 0 once every member reports a `peer_horizon_lsn` from the WAL after the rescue. After a rescue, only the value 0
-   * means that `peer_horizon_lsn` can be trusted again. An absent field does not mean that.
+   * Says whether the safekeepers' `peer_horizon_lsn` can be trusted after a rescue. Their values may still refer to WAL that the rescue
+   * gave up.
+   * - An LSN: not yet. The LSN is the furthest known end of the WAL that rescues have given up.
+   * - 0: yes. Every member has reported a `peer_horizon_lsn` from WAL that was written after the rescue.
+   * - Absent: not known, so the values are not trusted.
    */
   readonly oldHorizonLsn?: Lsn | undefined;
   /**
-   * An LSN after `endLsn` that is known to be committed, although no reported replica reaches it. The pageserver's position is an example.
-   * The LSN is stored while some members are unreachable or have lost their replica. If such a member returns with a replica, the operator
-   * compares that replica with this LSN. Cleared once a replica reaches the LSN, unless that replica may have other WAL there.
+   * An LSN that is known to be committed, but that lies after `endLsn` and after the end of every replica that the operator can read. Say
+   * that the pageserver is at 0/400, the reachable replicas end at 0/300, and the other members are unreachable or have lost their replica.
+   * The operator stores 0/400, to check whether a member that returns has the WAL up to there. Cleared once a replica reaches the LSN,
+   * unless that replica may have other WAL there.
    */
   readonly owedLsn?: Lsn | undefined;
   /**
@@ -161,9 +166,9 @@ export function followPageserver(
   if (next === undefined) return known;
   const ends = (known.conflict ?? []).map(({ lsn }) => lsn);
   const contested = ends.reduce((sum, end) => sum + end - known.endLsn, lostBeforeConflict(known, ends));
-  // Find `forkLsn`, the LSN from which the baseline's commits are lost. Usually it lies between the baseline's start and its end. But it is
-  // earlier if the new history (`next`) ends before the baseline starts. Say that the baseline starts at 0/500, and `next` ends at 0/300.
-  // The WAL from 0/300 to 0/500 then counts as lost too, except for the part that the pageserver still has.
+  // Find `forkLsn`, the LSN from which the old history's commits are lost. Usually it lies within the WAL that the old baseline describes.
+  // But say that the old baseline starts at 0/500, and the replica that the pageserver now follows (`next`) ends at 0/300. The WAL from
+  // 0/300 to 0/500 then counts as lost too, except for the part that the pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const forkLsn = maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
   const span = forkLsn < known.startLsn ? known.replacedSpan : replacedSpanOf(known, forkLsn);
@@ -178,9 +183,9 @@ export function followPageserver(
 }
 
 /**
- * How many bytes of known commits are in neither of the two conflicting histories, which end at `ends`. A compute replaced these commits
- * before the conflict began, and nobody has accepted their loss. A conflict clears `replacedBytes`, so only `replacedSpan` still shows
- * them.
+ * While replicas have two conflicting histories, returns how many bytes of known commits are missing from both. `ends` are the LSNs at
+ * which the two histories end. The missing commits are an earlier loss that nobody has accepted yet: a compute overwrote them before the
+ * conflict began. They are computed from `replacedSpan`, because the operator clears `replacedBytes` when a conflict begins.
  */
 export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline, ends: readonly Lsn[]): bigint {
   if (conflict === undefined || replacedSpan === undefined) return 0n;
@@ -192,13 +197,12 @@ export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline,
 }
 
 /**
- * Whether `log` contradicts the baseline but can be ignored, because the pageserver is reading the baseline's history. The proof is another
- * replica that agrees with the baseline and contains the pageserver's last commit. That commit must lie after the LSN at which `log`
- * diverges, because both histories have the commits before that LSN.
+ * Whether a replica (`log`) that contradicts the baseline can be ignored, because the pageserver is proven to read the baseline's history.
+ * Say that `log` diverges from the baseline at 0/300. The proof is a second replica that agrees with the baseline, and has the pageserver's
+ * last commit. That commit must lie after 0/300, because earlier commits are in both histories.
  *
- * `log` may contain the pageserver's last commit too, if a compute was elected again on an old disk and has sent its WAL a second time.
- * That compute has then written in two terms, and can go on only in the later one. So in this case `log` is not ignored if its last term is
- * later than the other replica's.
+ * Both replicas can have that commit, if one compute has sent the same WAL in two terms, after it was elected again on an old disk. The
+ * compute can go on only in the later term. So in this case, `log` is not ignored if its last term is higher than the second replica's.
  */
 function isSuperseded(
   log: Log & Relation,
@@ -284,9 +288,9 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // When a person gives up WAL, distrust remote storage only if that WAL includes the end of a segment. Safekeepers upload a whole segment
-  // only once it is full, so otherwise no whole segment there contains the WAL that was given up. Distrusting remote storage without need
-  // would keep a later rescue from using the WAL there.
+  // When a person gives up WAL, check whether a whole segment in remote storage can contain any of it. Safekeepers upload a whole segment
+  // only once it is full, so that is possible only if the given-up WAL reached the end of a segment. If it did not, leave remote storage
+  // trusted, so that a later rescue can use the WAL there.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
@@ -299,11 +303,10 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, gi
 }
 
 /**
- * The value of `replacedSpan` when the commits of `known` after `fromLsn` turn out to be lost or in doubt. If an earlier loss still awaits
- * a person's decision, the span of that earlier loss is returned instead.
+ * Describes the commits of the baseline `known` that lie after `fromLsn`, once they turn out to be lost or in doubt. The result is stored
+ * as `replacedSpan`. If an earlier loss still awaits a person's decision, the description of that earlier loss is returned unchanged.
  *
- * The caller has to pass `fromLsn`. Subtracting `replacedBytes` from the baseline's end would not give that LSN, because `replacedBytes`
- * may also count commits after the baseline's end.
+ * `fromLsn` is a parameter because it cannot be computed as `endLsn - replacedBytes`: the lost bytes may include commits after `endLsn`.
  */
 export function replacedSpanOf(known: Baseline, fromLsn: Lsn): ReplacedSpan | undefined {
   if ((known.replacedBytes ?? known.conflict) !== undefined) return known.replacedSpan;

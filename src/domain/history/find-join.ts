@@ -35,9 +35,9 @@ export async function searchJoin(
     const join = await findJoin(probe, forkLsn, lowestLsn);
     if (join.kind === 'Unknown') result = join;
     if (join.kind !== 'Joined') continue;
-    // With several shards, report the join at `forkLsn`, where the two histories diverge. Only the WAL up to that LSN is known to be of one
-    // history on all shards. The search has seen only the commits of the first shard, because no other shard reports commits. Another shard
-    // may have switched to the new history earlier than the first, even at `forkLsn` itself.
+    // With several shards, assume the worst: that the pageserver switched histories right at `forkLsn`, where the two diverge. The search
+    // has seen only the first shard, because no other shard reports commits. Another shard may have switched earlier than the first, so
+    // only the WAL up to `forkLsn` is known to be the same on all shards.
     if (isSharded === true || join.lsn === forkLsn) return { kind: 'Joined', forkLsn, lsn: forkLsn };
     return { kind: 'Joined', forkLsn, lsn: await findLastOldCommit(probe, join.lsn, lowestLsn) };
   }
@@ -57,18 +57,18 @@ async function findJoin(probe: JoinProbe, forkLsn: Lsn, position: Lsn): Promise<
   const first = await probe.hasCommit(firstLsn);
   if (first.continuity === 'Unknown') return { kind: 'Unknown' };
   if (first.continuity === 'No') return { kind: 'Joined', forkLsn, lsn: firstLsn };
-  // The replica has the pageserver's first commit after `forkLsn`, so the pageserver has read no commit of an old history. But between
-  // `forkLsn` and that first commit, the pageserver may have read other WAL records of an old history. If the replica has a commit in that
-  // range, the pageserver has missed the replica's commit, and so has joined the two histories after all.
+  // The pageserver's first commit after `forkLsn` is on the replica too, so the pageserver has read no commit of an old history. But it may
+  // have read old records that are not commits. Say that `forkLsn` is 0/300, and the shared commit is at 0/500. If the replica also has a
+  // commit at 0/400, the pageserver has missed it. So the pageserver had other WAL at 0/400, and has mixed two histories after all.
   const skippedUs = await probe.replicaTimeBetween(forkLsn, first.lsn);
   const isSkipped = skippedUs !== undefined && skippedUs > ((await probe.timeAt(alignDown(forkLsn))) ?? 0n);
   return isSkipped ? { kind: 'Joined', forkLsn, lsn: forkLsn } : { kind: 'OneHistory' };
 }
 
 /**
- * Finds by bisection where the pageserver's last commit of the old history ends. The search runs from `oldLsn`, which is known to lie in
- * the old history, to the pageserver's `position`. A commit is proven to belong to the old history if the replica lacks it. A commit that
- * cannot be compared counts as part of the new history, so the result may be too early, but is never after the join.
+ * For a pageserver that has read first an old history and then the replica's, finds where its last commit of the old history ends. The
+ * search is a bisection between `oldLsn`, which is known to lie in the old history, and the pageserver's `position`. A commit counts as old
+ * only if the replica is proven to lack it. So if some commits cannot be compared, the result may be too early, but never too late.
  */
 async function findLastOldCommit(probe: JoinProbe, oldLsn: Lsn, position: Lsn): Promise<Lsn> {
   let [low, high] = [alignDown(oldLsn), alignDown(position)];

@@ -15,8 +15,8 @@ export interface History {
   /** The furthest position that is known to be committed. */
   readonly endLsn: Lsn;
   /**
-   * The WAL up to `endLsn` was committed in this term or an earlier one. So a compute that is elected in any later term begins to write
-   * at `endLsn` or after it.
+   * An upper bound on the terms in which the WAL up to `endLsn` was committed. A compute that is elected in a higher term must keep those
+   * commits, so its own WAL has to begin at `endLsn` or later.
    */
   readonly term: Term;
   /** The last few terms that wrote this WAL. Empty if the history was stored by an earlier release of the operator. */
@@ -56,8 +56,9 @@ export interface Relation {
  */
 export const PAGE_HEADER_BYTES_MAX = 40n;
 /**
- * How many entries of a term history are kept in `History.terms`. The number is small, because each entry costs memory for every timeline.
- * A log that diverged before the oldest kept entry is still recognized as another history, by the term of the log's last WAL record.
+ * How many of a timeline's latest terms are kept in `History.terms`. The number is small, because each term costs memory for every
+ * timeline. Dropping the older terms is safe: if a replica diverged before the oldest kept term, the term of its last WAL record still
+ * shows that it has another history.
  */
 export const TERMS_MAX = 4;
 
@@ -81,8 +82,9 @@ export function relate(history: History, log: Log): Relation {
 }
 
 /**
- * Two logs that diverge at `lsn`, and that both have commits after that LSN. `own` and `other` each describe one log: `own.term` wrote the
- * log's first record after `lsn`, and `own.lsn` is where the log's commits end. The same goes for `other`.
+ * Describes two histories, `own` and `other`, that have the same WAL up to `lsn`, and different commits after it. `own.term` is the term
+ * that wrote the first record after `lsn` in the `own` history, and `own.lsn` is where that history's commits end. `other` has the same two
+ * fields for the other history.
  */
 export interface Fork {
   readonly lsn: Lsn;
@@ -112,9 +114,11 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 }
 
 /**
- * Finds where `log` diverges from `history` in this case: a compute has begun the timeline again on an empty replica (`log`), while the
- * original history also went on. The two then diverge at the LSN at which the log begins. Undefined unless both have commits after that
- * LSN. In the result, `own` describes the history, and `other` the log. The two may have the same term, because a compute on empty replicas
+ * Finds where a replica's WAL (`log`) diverges from `history`, if a compute has begun the timeline again on that replica. Say that
+ * `history` has commits from 0/100 to 0/400. The replica was empty, and a compute wrote to it from 0/300 on. The two then diverge at 0/300.
+ * The result is undefined unless both have commits after that LSN.
+ *
+ * In the result, `own` describes `history`, and `other` the replica. Both may have the same term, because a compute on empty replicas
  * counts its terms from 1 again.
  */
 export function forkAtBeginning(history: History, log: Log): Fork | undefined {
@@ -127,9 +131,9 @@ export function forkAtBeginning(history: History, log: Log): Fork | undefined {
 }
 
 /**
- * Where two logs diverge, judged by their complete term histories. The logs are compared in both directions with {@link forkFrom}, and a
- * fork counts only if both comparisons find one. The reason is that a replica which was rebuilt from remote storage lacks its earlier
- * terms, and so may seem to differ in one direction only.
+ * Where the WAL of two replicas diverges, judged by their complete term histories. {@link forkFrom} compares `own` with `other`, and
+ * `other` with `own`. A difference in terms counts only if both comparisons find one. One comparison alone can be wrong, because a replica
+ * that was rebuilt from remote storage has the right WAL, but does not list its earlier terms.
  */
 export function forkBetween(own: Log, other: Log): Fork | undefined {
   const differing = own.fingerprints?.find((each) => continuityOf(each, other.fingerprints) === 'No');
@@ -157,8 +161,9 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const { timelineStartLsn, termHistory = [], lastLogTerm } = log;
   const endLsn = minLsn(log.commitLsn, log.flushLsn);
   const writers = termHistory.filter(({ lsn }, at) => lsn < endLsn && termHistory[at + 1]?.lsn !== lsn);
-  // Take the last term of the term history, even if this log has no WAL of that term. A lagging replica may have learned its commit
-  // position from a compute whose term begins after the end of the replica's WAL.
+  // Use the latest term in the replica's term history, even if the replica has no WAL of that term yet. Say that a lagging replica ends at
+  // 0/300, and term 6 begins at 0/400. The replica may have learned from the compute of term 6 that its WAL is committed, so the result
+  // must name term 6.
   const term = termHistory.at(-1)?.term ?? lastLogTerm;
   // After a rescue with seeds, the timeline's WAL begins later than before. An old replica that gets WAL from the new compute still reports
   // its old start LSN. The true start is then the LSN at which the replica's first term begins.
@@ -168,9 +173,11 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
 }
 
 /**
- * From logs that may contradict each other, picks the log whose history the pageserver is assumed to read. That is the log whose WAL begins
- * at the highest LSN, because a timeline that is begun again starts at a higher LSN than before. Among logs with the same beginning, the
- * later last term wins, and then the longer WAL.
+ * Given replicas whose WAL may differ, picks the one whose history the pageserver is assumed to read. The criteria, in order:
+ * 1. The WAL begins at the highest LSN. A compute that begins a timeline again on empty replicas starts at a higher LSN than the old WAL
+ *    did.
+ * 2. The last WAL record has the highest term.
+ * 3. The WAL ends at the highest LSN.
  */
 export function latestOf<Each extends Log>(logs: readonly Each[]): Each | undefined {
   const order = (a: Each, b: Each) =>
@@ -187,8 +194,8 @@ export function beginsLater(log: Log, { startLsn }: Pick<History, 'startLsn'>): 
 }
 
 /**
- * Whether the log begins before the history does. If so, a compute or a rescue has begun the timeline again, and the log is older than that
- * new beginning.
+ * Whether a replica's WAL (`log`) begins before the history's `startLsn`. Such a replica is a leftover: since it was created, a compute or
+ * a rescue has begun the timeline again at `startLsn`.
  */
 export function beginsEarlier(log: Log, { startLsn }: History): boolean {
   const first = log.termHistory?.[0];
@@ -224,15 +231,14 @@ function beginOf({ termHistory }: Log): Lsn {
 }
 
 /**
- * The log's term history, corrected if the command `snapshot` has rebuilt the replica from remote storage. Remote storage has no term
- * history, so `snapshot` attributes all WAL to the last term that wrote any of it. Say that term 5 wrote from 0/100, and term 7 from 0/300.
- * The rebuilt replica then reports only term 7, from 0/100. This function replaces that first entry with the terms that `history` has for
- * the same WAL.
+ * Returns a replica's term history, and corrects it if the command `snapshot` has rebuilt the replica from remote storage. Say that term 5
+ * wrote from 0/100, and term 7 from 0/300. Remote storage has no term history, so the rebuilt replica claims that the last term, 7, wrote
+ * everything from 0/100. This function replaces that entry with the true terms, 5 and 7, from `history`.
  *
- * A log counts as rebuilt if both of these hold:
- * - Its first term is at least the last term of `history`.
- * - Its second term, or its current term if it has no second, is far enough above the first to come from a fence. That is a sign of
- *   `snapshot`, which gives the replica a fence's term.
+ * A replica is taken to be rebuilt if both of these hold:
+ * - Its first term is no lower than the last term of `history`.
+ * - Its second term (or its current term, if it lists only one) is at least 1024 higher than its first. An election adds only 1 to a term,
+ *   whereas `snapshot` makes such a jump, as a fence does.
  */
 function termsOf({ term, termHistory = [] }: Log, history: History): TermHistory {
   const [first, ...later] = termHistory;
@@ -265,8 +271,9 @@ function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | unde
     const [one, other] = [writerAt(terms, lsn), writerAt(own, lsn)];
     return one?.term !== other?.term || one?.lsn !== other?.lsn;
   };
-  // Say that the list `terms` begins with term 5 at 0/300. It then says only that the WAL before 0/300 has a term below 5. So an entry of
-  // `own` before 0/300 proves a fork only if its term is 5 or higher.
+  // `terms` may lack its oldest entries, so the WAL before its first entry can be checked only roughly. Say that the first entry is term 5
+  // at 0/300. All earlier WAL must then have a term below 5. So an entry of `own` before 0/300 proves that the histories differ only if its
+  // term is 5 or higher.
   const isFork = ({ term, lsn }: TermLsn) => (lsn < first.lsn ? term >= first.term : differs(lsn));
   const forks = [...terms, ...own].filter((entry) => entry.lsn < endLsn && isFork(entry)).map(({ lsn }) => lsn);
   return forks.length === 0 ? undefined : forks.reduce(minLsn);

@@ -18,8 +18,8 @@ export interface Ingested {
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /**
-   * Set once the operator finds that all replicas are behind the pageserver, and describes that moment. Kept as long as the resulting
-   * rescue plan is stored.
+   * Set if the operator has found that every replica's WAL ends before the pageserver's position. The value describes the moment of that
+   * discovery, and is kept as long as the resulting rescue plan is stored.
    */
   readonly shortfall?: Shortfall | undefined;
   /**
@@ -54,10 +54,12 @@ export interface BranchPoint {
 }
 
 /**
- * Whether the pageserver has read WAL from this log since the operator found that all replicas were behind the pageserver. If so, the
- * pageserver is now reading the log's history. The pageserver's earlier WAL usually belongs to that history too. The reason is that a
- * pageserver can read from a log only if one of the log's records begins exactly at the pageserver's position. Another history can have
- * such a record by chance, and joined.ts deals with that case.
+ * Whether the pageserver has gone on reading from this replica (`log`) after a loss. Say that the operator found all replicas behind the
+ * pageserver, which was at 0/400. Now the pageserver is at 0/500, and the replica has commits up to there. So the pageserver is reading the
+ * replica's history.
+ *
+ * Usually the pageserver's WAL before 0/400 belongs to that history too, because the pageserver can go on only if one of the replica's
+ * records begins exactly at 0/400. A different history can have a record there by chance. joined.ts deals with that case.
  */
 export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
   return (

@@ -14,11 +14,13 @@ import type { Ingested } from './ingested.ts';
 const SEARCHED_ELECTIONS_MAX = 4;
 
 /**
- * The LSNs at which to search for a join, lowest first. Empty if nothing suggests that the log has replaced another history.
+ * The LSNs at which a replica's WAL (`log`) may diverge from an older history, lowest first. At each of them, the caller checks whether the
+ * pageserver has *joined* the two, that is, has read first the older history and then the replica's. Empty if nothing suggests an older
+ * history.
  *
- * Each is an LSN at which the log may diverge from an old history. Say that the replicas were rolled back to 0/300, and a new compute wrote
- * the log from there on. The result is then 0/300, because the pageserver may have read the old history beyond 0/300 before it went on with
- * the log. Comparing only the pageserver's last commit would not reveal that, because that commit matches the log even after a join.
+ * Say that the replicas were rolled back to 0/300, and a new compute wrote from there on. The result is then 0/300, because the pageserver
+ * may have read old WAL after 0/300 before it went on with the new WAL. Comparing only the pageserver's last commit would not reveal that,
+ * because the last commit comes from the new WAL in either case.
  */
 export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingested: Ingested): Lsn[] {
   const relation = baseline === undefined ? undefined : relate(baseline, log);
@@ -46,12 +48,12 @@ export function unseenForkOf(baseline: Baseline | undefined, log: Log, ingested?
 }
 
 /**
- * The LSNs at which computes may have begun to overwrite commits that the operator never saw on any replica, lowest first. Each is the
- * start of one of the log's terms. {@link unseenForkOf} returns only the first of these LSNs, and has an example.
+ * The LSNs at which newly elected computes may have begun to overwrite commits that the operator never saw on any replica, lowest first.
+ * {@link unseenForkOf} has an example.
  *
- * The later LSNs matter if the operator has missed several elections, such as an ordinary one and then one on outdated replicas. A search
- * for a join at the ordinary election would find only WAL that both histories share. Each LSN costs one search, so only the first LSN and
- * the latest few are returned.
+ * There are several LSNs if the operator has missed several elections. Say that an ordinary election at 0/300 was followed by one on
+ * outdated replicas at 0/380. The old and the new WAL differ only from 0/380 on, so a check at 0/300 alone would find nothing. Each LSN
+ * costs one search of the pageserver's commits, so only the first LSN and the latest few are returned.
  */
 function unseenForksOf(baseline: Baseline | undefined, log: Log, ingested?: Ingested): Lsn[] {
   const reachedLsn = maxLsn(ingested?.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
@@ -61,9 +63,10 @@ function unseenForksOf(baseline: Baseline | undefined, log: Log, ingested?: Inge
 }
 
 /**
- * The LSNs at which computes were elected after the two histories of a conflict diverged. Each of these computes may have begun yet another
- * history after a further rollback. The baseline would not show that, because it does not advance during a conflict. Only the latest few
- * LSNs are returned, because each costs a search.
+ * While replicas have two conflicting histories, returns the LSNs at which computes were elected after the two diverged. The disks may have
+ * been rolled back again before any of these elections, so a third history may begin there. The baseline would not show a third history,
+ * because the operator does not advance it during a conflict. Only the latest few LSNs are returned, because each costs one search of the
+ * pageserver's commits.
  */
 function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] }: Log): Lsn[] {
   if (baseline?.conflict === undefined) return [];
@@ -71,10 +74,11 @@ function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] 
 }
 
 /**
- * If the operator has tried in vain to check the baseline's fingerprint on the log, returns an LSN at which the log may diverge from the
- * baseline. The check fails, for example, if the safekeeper has removed the fingerprinted WAL. The result is the start of the term that
- * wrote that WAL. Rolled-back replicas may have elected a second compute in that same term, and only the fingerprint would have revealed
- * the second compute's WAL.
+ * Returns the LSN at which a replica (`log`) may diverge from the baseline, if the check of the baseline's fingerprint on that replica had
+ * no result. The check has no result if, for example, the safekeeper has removed the WAL that the fingerprint covers.
+ *
+ * Say that term 5 wrote that WAL, and began at 0/300. The result is then 0/300. Rolled-back replicas may have elected a second compute in
+ * term 5, and only the fingerprint could have told its WAL from the first compute's.
  */
 function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log): Lsn | undefined {
   if (fingerprint === undefined || fingerprints === undefined) return undefined;
@@ -84,34 +88,39 @@ function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log
 }
 
 /**
- * The LSNs at which the log may diverge from an old history that the log's history has replaced. The baseline has already switched to the
- * log's history, so only its fields about the loss still describe the old history. Two histories always diverge at the start of a term, so
- * the LSNs are looked up in the log's term history.
+ * The LSNs at which a replica's history may diverge from an older history that it has replaced. The two cannot be compared directly,
+ * because the baseline already describes the new history. So the LSNs are estimated from what the baseline has noted about the loss. Two
+ * histories always diverge where a term begins, so the candidates come from the replica's term history.
  */
 function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Baseline, { termHistory = [] }: Log) {
   const replacedLsn = replacedSpan?.fromLsn ?? (replacedBytes === undefined ? undefined : startLsn);
-  // Take the start of the log's first term that begins at or after `replacedLsn`. `replacedLsn` itself may be too early: if the lost
-  // commits lay after the baseline's end, `replacedSpan` begins before the LSN at which the histories diverge.
+  // `replacedLsn` is where the lost commits are noted to begin, but the old and the new history may diverge later. That happens if the lost
+  // commits lay after the end of the old baseline. Histories diverge where a term begins, so take the start of the replica's first term at
+  // or after `replacedLsn`.
   const electedLsn = termHistory.find(({ lsn }) => replacedLsn !== undefined && lsn >= replacedLsn)?.lsn;
-  // The term that begins at `electedLsn` may come from an ordinary election that the operator has missed. The histories then diverge only
-  // at a later term. So also take the first few terms that begin at or after the old baseline's end.
+  // The election at `electedLsn` may have been an ordinary one, which lost no WAL, and which the operator has merely missed. The old and
+  // the new history then diverge at a later election. So also take the first few elections at or after the end of the old baseline.
   const unseenFromLsn = replacedSpan?.untilLsn ?? replacedLsn;
   const unseen = termHistory.flatMap(({ lsn }) => (unseenFromLsn !== undefined && lsn >= unseenFromLsn ? lsn : []));
-  // `joinedLsn` is either the LSN at which the histories diverge, or the end of a later commit of the old history. To cover the second
-  // case, also take the start of the log's last term before `joinedLsn`.
+  // If an earlier search found that the pageserver has mixed two histories, it has stored `joinedLsn`. That is not always the LSN at which
+  // the two diverge: it may be the end of a later commit of the old history. So also take the start of the replica's last term before
+  // `joinedLsn`.
   const beforeJoinLsn = termHistory.findLast(({ lsn }) => joinedLsn !== undefined && lsn < joinedLsn)?.lsn;
   return [electedLsn ?? replacedLsn, ...unseen.slice(0, SEARCHED_ELECTIONS_MAX), beforeJoinLsn, joinedLsn];
 }
 
 /**
- * Returns `next`, the baseline that is about to replace the stored one (`before`), with an up-to-date `joinedLsn`. The field is set when
- * the comparison with a replica shows a join, and stays set even if that replica is lost later. But a crash can take the pageserver back to
- * before the join, so the field is cleared in two cases:
+ * Updates `joinedLsn` in `next`, the baseline that is about to replace the stored one (`before`). The field says that the pageserver has
+ * *joined* two histories: it has appended WAL of a new history to WAL of an old one.
+ *
+ * The field is set when a comparison of the pageserver with a replica shows a join. It stays set even if that replica is lost later. But a
+ * crash can take the pageserver back to before the join, so the field is cleared in two cases:
  * - The pageserver's position is at or before `joinedLsn`.
- * - The comparison with a replica that begins at or before `joinedLsn` shows that the pageserver has one history. This holds even if
- *   another replica shows a join, because damaged WAL on a replica can look like a join, but never like one history. With several shards,
- *   such a comparison does not clear a stored join. Only the first shard is compared, and a crash may have undone the join on that shard
- *   alone.
+ * - A comparison shows that the pageserver has one history, and the compared replica begins at or before `joinedLsn`. This result outweighs
+ *   another replica that shows a join, because damage on a replica can look like a join, but never like one history.
+ *
+ * With several shards, the second case does not clear a stored `joinedLsn`. Only the first shard is compared, and the other shards may
+ * still have the join.
  */
 export function withJoin(
   {

@@ -8,18 +8,19 @@ import { latestOf, type Relation, relate } from './history.ts';
 // ("Old horizons" in docs/internals/rescue.md).
 
 /**
- * After a rescue, looks for values of `peer_horizon_lsn` that no replica of the rescued history reaches, and sets them to 0 in the
- * observation. Such a value may refer to the WAL that the rescue gave up. Even a new replica can report an old value, because safekeepers
- * pass the value to each other through the storage broker, and one of them may have a disk from before the rescue.
+ * After a rescue, hides each `peer_horizon_lsn` (the LSN that all members are said to have reached) that may refer to the WAL which the
+ * rescue gave up. Say that the rescued WAL ends at 0/300, and a safekeeper still reports 0/400. The returned observation has 0 in place of
+ * 0/400. Even a new replica can report such an old value, because safekeepers pass it to each other through the storage broker, and one of
+ * them may have a disk from before the rescue.
  */
 export function withoutOldHorizons(baseline: Baseline | undefined, observation: Observation): Observation {
   if (baseline?.rescue === undefined) return observation;
   const statuses = answersOf(observation).map(({ status }) => status);
   if (withOldHorizons(baseline, statuses).oldHorizonLsn === INVALID_LSN) return observation;
   const logs = statuses.filter((status) => relate(baseline, status).kind !== 'Other');
-  // For the most advanced replica, use the end of its WAL instead of its commit position. That position may be too low, because a
-  // safekeeper that restarts forgets its latest commit position. A valid `peer_horizon_lsn` would then be mistaken for one from before the
-  // rescue.
+  // Find the highest `peer_horizon_lsn` that is still plausible. For the most advanced replica, count all its WAL, not only the committed
+  // part. A safekeeper forgets its latest commit position when it restarts, so a limit from commit positions alone could be too low. A
+  // valid `peer_horizon_lsn` would then be discarded as a leftover from before the rescue.
   const ends = [...logs.map(({ commitLsn }) => commitLsn), latestOf(logs)?.flushLsn ?? INVALID_LSN];
   const furthest = ends.reduce(maxLsn, baseline.endLsn);
   const clean = (status: ReplicaStatus) =>
@@ -35,9 +36,10 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
 }
 
 /**
- * Notes in the baseline that `peer_horizon_lsn` can be trusted again. That is the case once every member's value lies in the WAL that was
- * written after the rescue, and past the end of the WAL that was given up. A safekeeper keeps only the highest value that it has learned,
- * so no value from before the rescue is left then. `statuses` must be those of all members, as `withoutOldHorizons` has returned them.
+ * Notes in the baseline that `peer_horizon_lsn` can be trusted again after a rescue. Say that the rescue gave up WAL that ended at 0/400.
+ * Once every member reports a `peer_horizon_lsn` after 0/400, all values must come from WAL that was written after the rescue. No old value
+ * is left, because a safekeeper keeps only the highest value that it has learned. `statuses` must be those of all members, as
+ * `withoutOldHorizons` has returned them.
  */
 export function withNewHorizons(baseline: Baseline, statuses: readonly ReplicaStatus[]): Baseline {
   const { rescue, startLsn, decidedLsn = startLsn, oldHorizonLsn = decidedLsn } = baseline;

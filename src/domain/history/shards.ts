@@ -5,29 +5,32 @@ import type { Ingested } from './ingested.ts';
 // Keeps track of the LSN up to which all shards of a tenant have the same history ("Where the shards agree" in docs/internals/rescue.md).
 
 /**
- * When a person replaces a timeline with a new branch, the right branch point may be uncertain. This type says why. A compute may have
- * started on outdated replicas without the operator seeing it, and only some shards may have read that compute's WAL. `laterLsn` is where
- * the branch could begin if no such compute has run.
- * - `Earlier`: the advised branch begins at `lsn`, before `laterLsn`, so that it leaves out any WAL of such a compute.
- * - `Unproven`: the operator has never seen the shards agree, so it knows no safe LSN, nor which computes have started. A person has to
- *   choose the LSN, because a branch at `laterLsn` may mix two histories.
+ * If a timeline cannot be rescued, a person continues the database in a new branch. This type says why it is uncertain at which LSN that
+ * branch should begin. The risk is a compute that started unnoticed on outdated replicas, and whose WAL only some of the pageserver's
+ * shards have read. `laterLsn` is where the branch could begin if no such compute has run.
+ * - `Earlier`: the operator advises the earlier LSN `lsn`, so that the branch has no WAL of such a compute.
+ * - `Unproven`: the operator knows no safe LSN, because it has never seen the shards agree, and does not know which computes have started.
+ *   A person has to choose the LSN. A branch at `laterLsn` may mix two histories.
  */
 export type ShardDoubt =
   | { readonly kind: 'Earlier'; readonly lsn: Lsn; readonly laterLsn: Lsn }
   | { readonly kind: 'Unproven'; readonly laterLsn: Lsn };
 
 /**
- * Whether the shards are at different positions, and the operator has never seen them agree. Only the first shard reports commits, so no
- * comparison can show which history the other shards have.
+ * Whether the pageserver's shards may have different histories, with no way to check. That is the case if they have read up to different
+ * LSNs, and the operator has never stored an LSN up to which they agree (`shardsAgreeLsn`). Comparing commits does not help, because only
+ * the first shard reports its commits.
  */
 export function areShardsUnproven({ lowestLsn, highestLsn }: Ingested, baseline: Baseline | undefined): boolean {
   return lowestLsn < highestLsn && baseline?.shardsAgreeLsn === undefined;
 }
 
 /**
- * Advances `shardsAgreeLsn` to the LSN that all shards have uploaded. Pass `ingested` only while the timeline has all its replicas, because
- * only then can the uploads be taken to have the baseline's history. If the baseline's history has replaced an earlier one, a shard may
- * still have the earlier history. So the uploads count only once they are past the end of that history (`replacedEndLsn`).
+ * Advances `shardsAgreeLsn`, the LSN up to which all shards are known to have the same WAL, to the LSN that all shards have uploaded.
+ *
+ * Pass the pageserver's position (`ingested`) only while the timeline has all its replicas. At other times, the shards may have uploaded
+ * another history than the baseline's. They may also have done so if the baseline's history has replaced an older one. In that case
+ * `shardsAgreeLsn` advances only once the uploads have passed the end of the older history (`replacedEndLsn`).
  */
 export function withAgreedShards(before: Baseline | undefined, next: Baseline, ingested?: Ingested): Baseline {
   const known = before?.shardsAgreeLsn;

@@ -58,9 +58,9 @@ function windowsOfBaseline(known: Remembered, all: readonly Holder[]): WalWindow
   const flushed = holders.map(({ status }) => status.flushLsn).sort((a, b) => Number(b - a));
   const sharedLsn = minLsn(highestLsn, flushed[1] ?? highestLsn);
   const isDue = (isWritten || highestLsn > endLsn) && sharedLsn > (baseline?.fingerprint?.lsn ?? INVALID_LSN);
-  // A replica that was unreachable may return with commits of another history. If the replica's WAL ends before the range of the baseline's
-  // fingerprint, that fingerprint cannot be checked on the replica. So also hash the WAL just before the replica's own last commit, and
-  // compare that digest with the other replicas' digests of the same range.
+  // A replica that was unreachable may return with commits of another history. The baseline's fingerprint cannot reveal that if the replica
+  // is too short: say that the fingerprint covers WAL up to 0/500, and the replica's commits end at 0/300. So also hash the WAL just before
+  // 0/300, on this replica and on the others, and compare those digests.
   const strangers = holders.filter(
     (each) =>
       isRescued || (committedEnd(each.status) < endLsn && !wasReadInTerm(known, each, committedEnd(each.status))),
@@ -92,11 +92,12 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 }
 
 /**
- * If a replica's WAL differs from its peers' WAL, the cause is either damage or a second history. Returns true for damage. This test is
- * used when the checksums of the replica's WAL records cannot be read. The replica counts as damaged if both of these hold:
- * - At least two other replicas have the same digest, and that digest does not contradict the baseline.
- * - At an earlier read, the replica was not hollow, and already had commits of the term that wrote the differing WAL. A second history is
- *   then unlikely: it would need a second compute in that same term, which can be elected only if a majority has forgotten its votes.
+ * Whether a replica whose WAL differs from its peers' is damaged, rather than part of a second history. This test is used when the
+ * checksums of the replica's WAL records cannot be read. The replica counts as damaged if both of these hold:
+ * - At least two other replicas agree on the digest of that WAL, and their digest does not contradict the baseline.
+ * - The replica is known to have followed the same compute. Say that term 5 wrote the differing WAL. At an earlier read, the replica
+ *   already had commits of term 5, and was not hollow. A second history would then need a second compute in term 5. That is unlikely,
+ *   because it can be elected only if a majority has forgotten its votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>
@@ -115,16 +116,17 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
   if (baseline === undefined) return false;
   const before = recorded.get(id);
   if (before?.isHollow === true || committedEnd(status) > baseline.endLsn) return true;
-  // A replica without a stored position (`before`) normally counts as changed, so that its WAL is hashed. The exception is a replica that
-  // ends exactly at the baseline's end, as the copy of an idle timeline does. Such a replica is hashed only if the baseline has a
-  // fingerprint to compare it with.
+  // A replica counts as changed, and so gets its WAL hashed, if its WAL no longer ends where it did at the last read (`before`). If no
+  // earlier read is stored, the replica counts as changed too, with one exception: it ends exactly where the baseline ends, and the
+  // baseline has no fingerprint to compare it with. A fresh copy of an idle timeline is an example.
   return before === undefined
     ? baseline.fingerprint !== undefined || status.flushLsn !== baseline.endLsn
     : before.flushLsn !== status.flushLsn;
 }
 
 /**
- * Whether, at the operator's last read, the replica was not hollow and already had commits of the term that wrote the WAL at `position`.
+ * Whether the operator's last read already showed this replica following the compute that wrote the WAL at `position`. Say that term 5
+ * wrote that WAL. The result is true if the replica had commits of term 5 at the last read, and was not hollow then.
  */
 function wasReadInTerm({ recorded }: Remembered, { id, status }: Holder, position: Lsn): boolean {
   const [before, writer] = [recorded.get(id), writerAt(status.termHistory ?? [], lsn(maxLsn(position, lsn(1n)) - 1n))];

@@ -110,14 +110,15 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
- * The LSN at which a replica's WAL (its *log*) diverges from the baseline `known`, if the pageserver may have read the diverging WAL
- * without the operator noticing. `ingestedLsn` is the pageserver's position, and `startedMs` the wall time at which the pageserver started.
+ * Checks whether the pageserver may have read another history than the baseline's (`known`) without the operator noticing. If so, returns
+ * the LSN at which that history diverges from the baseline. `ingestedLsn` is the pageserver's position, and `startedMs` the wall time at
+ * which the pageserver started.
  *
- * Say that a log diverges at 0/300, and the pageserver is at 0/400. The result is 0/300 in either of two cases:
- * - The log's commit position is at or before 0/400, and the log reaches 0/400. A pageserver that had read this log could therefore be at
- *   0/400.
- * - The log ends before 0/400, but may have been longer before its disk was rolled back. This case requires that the log's last term is
- *   higher than the baseline's, and that the pageserver has restarted since the operator last confirmed the baseline (`readAtMs`).
+ * Say that a replica diverges from the baseline at 0/300, and the pageserver is at 0/400. The result is 0/300 in either of two cases:
+ * - The replica's WAL reaches 0/400, and its commit position is not after 0/400. So the pageserver may have got to 0/400 by reading this
+ *   replica.
+ * - The replica ends before 0/400, but may have been longer before its disk was rolled back. That is assumed only if its last term is
+ *   higher than the baseline's, and the pageserver has restarted since the operator last confirmed the baseline (`readAtMs`).
  */
 export function forkOfPageserver(
   known: Baseline,

@@ -10,17 +10,17 @@ import type { Rescue } from './rescue.ts';
 type Known = Pick<RescueInput, 'baseline' | 'hadOutdatedVoters'>;
 
 /**
- * The LSN at which a new branch should begin if the timeline cannot be rescued. Normally that is the position of the slowest shard. If the
- * pageserver has joined two histories, the branch begins no later than `joinedLsn`, up to which the pageserver has only the first history.
+ * The LSN at which a new branch should begin if the timeline cannot be rescued. Normally that is the position of the pageserver's slowest
+ * shard. If the pageserver has mixed two histories, the branch begins no later than `joinedLsn`, up to which the pageserver has only the
+ * first history.
  *
- * If the shards are at different positions, they may have read different WAL even earlier. Each of the following cases then sets a limit,
- * and the branch begins no later than the lowest limit:
- * - The timeline has two histories, and it is unknown which of them the pageserver has. The limit is the LSN at which the two diverge.
- * - One history has replaced another, and the slowest shard has not passed the end of the replaced history. So a shard may still have the
- *   replaced history. The limit is the LSN at which the two diverge.
- * - The rescue is in `Resuming`, and the slowest shard has not passed the position that the furthest shard had when the rescue was planned.
- *   So some shards may not have read the WAL that a compute writes to the seeds. The limit is the LSN at which the seeds begin.
- * - A compute could have started on outdated replicas. The limit is the last LSN at which the shards are known to agree.
+ * Shards that are at different positions may also have read different WAL. The branch then has to begin early enough to leave that WAL out,
+ * at the lowest of these LSNs that applies:
+ * - Where two conflicting histories diverge, if it is unknown which of them the pageserver has.
+ * - Where a new history diverges from an old one that it has replaced, if the slowest shard has not passed the end of the old one.
+ * - Where the rescue's new replicas (seeds) begin, if some shards may not have read what a compute writes to them. That is assumed in the
+ *   phase `Resuming`, until the slowest shard passes the position that the furthest shard had when the rescue was planned.
+ * - The last LSN at which the shards are known to agree, if a compute could have started on outdated replicas.
  */
 export function branchPointOf(
   { lowestLsn, highestLsn }: Ingested,

@@ -48,11 +48,12 @@ export interface Ancestry {
 export const LOST_BRANCHES_MAX = 1_000;
 
 /**
- * Says why a branch cannot go on; undefined if the ancestors have all WAL that the branch needs. `links` leads from the branch up through
+ * Says why a branch cannot go on; undefined if its ancestors have all WAL that the branch needs. `links` leads from the branch up through
  * its ancestors.
  *
- * `storedWith` is set if the branch is already stored as lost, and is the id of the ancestor's rescue that caused the loss. The branch then
- * stays lost, even after the ancestor's SafekeeperTimeline is deleted, unless that rescue no longer lists the branch as lost.
+ * If the operator has already stored the branch as lost, `storedWith` is the id of the ancestor's rescue that caused the loss. The branch
+ * then stays lost, even after the ancestor's SafekeeperTimeline is deleted. The only way back is that this same rescue takes the branch off
+ * its list of lost branches.
  */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {
   const isListed = ({ branch, lost }: BranchLink) =>

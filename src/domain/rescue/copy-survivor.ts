@@ -30,13 +30,12 @@ export function uploadBeforeCopy(input: RescueInput, rescue: SurvivorRescueIn<'U
 }
 
 /**
- * The branch point up to which the rescue has to raise the survivor's commit position; undefined if there is none. If several qualify, the
- * result is the furthest.
+ * The furthest branch point that the survivor (the replica that the rescue copies) has in its WAL, but does not report as committed.
+ * Undefined if there is none. The rescue has to raise the survivor's commit position to this LSN.
  *
- * Say that the survivor has WAL up to 0/500, and a branch begins at 0/400, after the pageserver's last upload. A safekeeper may forget its
- * latest commit position in a restart, so the survivor may report only 0/300 as committed. The pageserver reads only committed WAL, so the
- * survivor cannot give it the WAL up to 0/400. If the pageserver lacks that WAL, now or after its next crash, the branch waits until a
- * compute or the rescue raises the survivor's commit position.
+ * Say that the survivor has WAL up to 0/500, and a branch begins at 0/400, after the pageserver's last upload. The survivor may report only
+ * 0/300 as committed, because a safekeeper can forget its latest commit position in a restart. The pageserver reads only committed WAL. So
+ * if it lacks the WAL up to 0/400, now or after its next crash, the branch is unusable until the survivor's commit position is raised.
  */
 function forgottenBranchPoint(
   { pageserver }: RescueInput,
@@ -96,9 +95,10 @@ function copyFromQuorum(
 }
 
 /**
- * Removes a *rival*: a replica that has another history than the witnesses, and whose WAL would win an election against theirs. This
- * function handles only a rival with a higher membership generation than a witness. For now, that generation keeps the rival out of the
- * witnesses' elections. But `planRecovery` would raise the witnesses to the same generation, and the rival could then win.
+ * Removes a *rival*: a replica with another history, whose WAL would win an election against the intact replicas. This function handles
+ * only a rival that has a higher membership generation than an intact replica. Such a rival is harmless for now, because the different
+ * generation keeps it out of the intact replicas' elections. But the next recovery (`planRecovery`) would raise them to the rival's
+ * generation, and the rival could then win.
  */
 function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const isRivalOf = (replica: Replica, witness: Witness) =>
@@ -116,8 +116,8 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;
   if (baseline === undefined || present.some(({ status }) => status === undefined)) return undefined;
-  // Compare the log with the witnesses' logs as well as with the baseline. A witness has the whole term history, whereas the baseline has
-  // only the last few terms.
+  // To recognize another history, compare the replica with each intact replica as well as with the baseline. An intact replica has the
+  // whole term history, whereas the baseline has only the last few terms.
   const isOther = (log: Log) =>
     relate(baseline, log).kind === 'Other' ||
     witnessesOf(present).some(({ status }) => forkBetween(status, log) !== undefined);

@@ -88,9 +88,9 @@ export function judgeDecision(
 ): 'Decided' | 'Open' | 'Void' {
   if (order !== 'Begin' || plan.refusal !== undefined || plan.absent.some((each) => !gone.includes(String(each))))
     return 'Open';
-  // Check that the plan keeps at least as much WAL as the person was shown (`keep`). The plan's id does not prove that. Say that a plan
-  // keeps the WAL up to 0/300, then WAL up to 0/400 turns up, and the person agrees. If that WAL is lost again, the plan is back at 0/300,
-  // and has had the same id all the time.
+  // Check that the plan keeps at least as much WAL as the person was shown (`keep`). A matching id does not prove that, because a plan
+  // keeps its id when more WAL turns up. Say that a plan keeps the WAL up to 0/300. Then WAL up to 0/400 turns up, and the person agrees to
+  // keep 0/400. If that WAL is lost again, the plan still has the same id, but keeps only 0/300.
   const shownLsn = keep === undefined ? plan.keepLsn : parseLsn(keep);
   const isKept = shownLsn !== undefined && plan.keepLsn <= shownLsn && shownLsn <= plan.lsn;
   if (id !== plan.id || timeline !== timelineId || !isKept) return 'Void';

@@ -19,9 +19,10 @@ export interface Evidence extends Pick<PlanInput, 'memory' | 'recorded' | 'basel
   /** Time in ms for which the pageserver's position has been the same. */
   readonly positionUnmovedMs: number;
   /**
-   * The term of a compute that is assumed to have started on outdated replicas, until {@link isAccepted} shows otherwise. If two histories
-   * conflict, this is the highest term in either of them. Otherwise it is the term of the compute that the last rescue has refused to take
-   * over, if any.
+   * The term of a compute that is suspected of having started on outdated replicas, until {@link isAccepted} clears it. There are two
+   * cases:
+   * - Replicas have two conflicting histories. The value is the highest term in either history.
+   * - The last rescue has refused to let a compute write to the new replicas. The value is that compute's term.
    */
   readonly doubtedTerm?: Term | undefined;
 }
@@ -42,9 +43,9 @@ export const REFILL_STALL_MS = 5_000;
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
-  // If a compute has replaced known WAL, the baseline has already switched to that compute's history. `followed` lists the replicas that
-  // have this new history. The computes that wrote their last WAL are not suspected. So `contradicts` below ignores any replica whose last
-  // WAL has one of those terms, even if that replica has the replaced history.
+  // If a compute has overwritten known WAL (`replacedBytes`), the baseline already describes that compute's new history. `followed` lists
+  // the replicas that have the new history. Say that their last WAL is from term 7. The compute of term 7 is then not suspected of writing
+  // a wrong history. So `contradicts` below ignores every replica whose last WAL is from term 7, even one that has the old history.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
   // `hasReturned` detects that the pageserver has gone back to a history that a compute had replaced. That can happen after a crash of the
@@ -53,10 +54,10 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // If the pageserver has returned to the replaced history, it no longer reads the WAL of the compute that wrote the newer history. So
-  // normally return that compute's term. But yet another compute may have started on the disks with the replaced history, and written past
-  // the pageserver's position. LSNs do not reveal that other compute, so first look for WAL that differs from the pageserver's
-  // (`unheeded`).
+  // Say that a compute replaced history A with history B, and that the pageserver has since gone back to A (`hasReturned`). No pageserver
+  // reads the WAL of B any more, so normally return the term of the compute that wrote B. But a further compute may have started on the
+  // disks that have A, and written past the pageserver's position. LSNs do not reveal that compute. So first look for a replica that
+  // reaches the pageserver's position with different WAL (`unheeded`), and return its term instead.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -76,13 +77,13 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Whether a compute streams to a replica whose WAL differs from the pageserver's, in a term that may also occur in the pageserver's
- * history. Such a compute has started on outdated replicas, but its term does not reveal that. Only the bytes of the WAL do. A term can
- * occur twice in two ways:
- * - The replica is older than the seeds of the last rescue, and another compute has got the same term on those seeds.
- * - Rolled-back disks have elected a second compute in the baseline's term. The first compute, which has the pageserver's history, can
- *   stream to those disks too. So the result is true only if all replicas that have a streaming compute in this term differ from the
- *   pageserver.
+ * Detects a compute that has started on outdated replicas, and whose term does not give it away, because another compute had the same term.
+ * The sign is that the compute streams to a replica (`log`) whose WAL differs from the pageserver's. Two computes can get the same term in
+ * two ways:
+ * - The replica is from before the last rescue, and another compute has got the same term on the replicas that this rescue created.
+ * - Rolled-back disks have forgotten their votes, and have elected a second compute in the baseline's term. But the compute that streams to
+ *   such a disk may also be the first one, which has the right history. So in this case, every replica that is being streamed to in this
+ *   term must differ from the pageserver.
  */
 function streamsOtherWal({ baseline, replicas }: Evidence, log: ReplicaStatus): boolean {
   const isWritten = (each: ReplicaStatus) => each.compute === 'Streaming' && each.term === log.lastLogTerm;
@@ -140,9 +141,9 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
   const bytesOf = (log: ReplicaStatus) => {
     const { kind, sharedLsn = INVALID_LSN } = baseline === undefined ? {} : relate(baseline, log);
     const electedLsn = log.termHistory?.find(({ term }) => term === foreignTerm)?.lsn ?? log.flushLsn;
-    // Count from the LSN at which the log diverges from the baseline (`sharedLsn`), if that LSN is known. Otherwise count from the start of
-    // `foreignTerm`, which may give too few bytes: a compute gets a new term after each fence, so the same compute may already have written
-    // in earlier terms.
+    // Count the bytes from the LSN at which the replica diverges from the baseline (`sharedLsn`). If that LSN is not known, count from the
+    // LSN at which the compute's term began. The count may then be too low, because the same compute may also have written in earlier
+    // terms: it gets a new term after each fence.
     const fromLsn = kind === 'Other' && sharedLsn !== INVALID_LSN ? log.timelineStartLsn : electedLsn;
     return minLsn(log.commitLsn, log.flushLsn) - maxLsn(fromLsn, sharedLsn);
   };
@@ -150,10 +151,12 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
 }
 
 /**
- * The term of a compute that has started on outdated replicas. Unlike {@link foreignTermOf}, this function remembers the term when the
- * replicas no longer reveal that compute. The compute may still be running then: its WAL may grow past the pageserver's position, or its
- * replicas may be lost too. `planned` is the `foreignTerm` of the previous plan. A term that the replicas reveal now takes precedence over
- * the remembered term even if it is lower, because terms start over on empty disks.
+ * The term of a compute that has started on outdated replicas. {@link foreignTermOf} finds that term only while the replicas show signs of
+ * the compute. This function also remembers it from the previous plan (`planned`), because the signs can vanish while the compute keeps
+ * running. For example, its WAL may grow past the pageserver's position, or its replicas may be lost too.
+ *
+ * If the replicas show such a compute now, its term replaces the remembered one. That holds even for a lower term, because terms start over
+ * on empty disks.
  */
 export function knownForeignTerm(input: Evidence, planned: Term | undefined): Term | undefined {
   const stored = planned ?? input.doubtedTerm;
@@ -161,9 +164,9 @@ export function knownForeignTerm(input: Evidence, planned: Term | undefined): Te
 }
 
 /**
- * Whether a replica clears the compute of `term` of the suspicion that it started on outdated replicas. The compute is cleared if the
- * pageserver has read WAL of that term. If `term` is `doubtedTerm`, it is also enough that the term belongs to the history that the rescue
- * keeps.
+ * Whether the compute of `term`, which was suspected of having started on outdated replicas, has turned out to write the right history.
+ * That is the case if the pageserver has read WAL of that term. If the suspicion comes from a conflict or from the last rescue
+ * (`doubtedTerm`), it is also enough that the term belongs to the history that the rescue keeps.
  */
 function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, term: Term): boolean {
   const logs = replicas.flatMap(({ status }) => status ?? []);

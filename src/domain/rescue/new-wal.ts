@@ -47,10 +47,11 @@ function hasFailedStart({ input, rescue, position }: Scene, { id, status }: Hold
 }
 
 /**
- * Takes an election out of a seed's term history, so that the replica counts as an unused seed again.
+ * Erases an election from the term history of a seed (an empty replica that a rescue has created), so that the seed counts as unused again.
  *
- * Say that an earlier rescue has left seeds on a minority of the members, and a compute was elected on them but wrote nothing. No further
- * seed is created while any seed's term history shows an election. So without this step, the seeds would never become a majority.
+ * Say that a compute was elected on the seeds of an earlier rescue, but wrote nothing, and that only one of three members still has its
+ * seed. The present rescue creates no further seed while any seed shows an election. So without this step, the seeds would never become a
+ * majority.
  */
 function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): RescueStep | undefined {
   const { lsn, term } = rescue;
@@ -67,11 +68,12 @@ function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): R
 }
 
 /**
- * Abandons the rescue if `step` would ask a person to move a replica away, although enough disks have returned intact for an ordinary
- * recovery. One of those disks must have all WAL that the rescue would keep, including the WAL that the rescue has found in remote storage.
- * The rescue is not abandoned in two cases:
- * - It can no longer be cancelled.
- * - It has excluded a member. Only a seed can be created over that member's tombstone, so an ordinary recovery would fail there.
+ * Abandons the rescue in favour of an ordinary recovery, if enough disks have returned intact. Otherwise returns `step`, the rescue's next
+ * step. The rescue is abandoned only if all of these hold:
+ * - `step` would ask a person to move a replica away.
+ * - One of the returned disks has all WAL that the rescue would keep, including WAL that the rescue has found in remote storage.
+ * - The rescue can still be cancelled.
+ * - The rescue has excluded no member. An exclusion leaves a tombstone, and an ordinary recovery cannot create a replica there.
  */
 export function yieldToQuorum({ input, rescue, present, replicas }: Scene, step: RescueStep): RescueStep {
   if (step.kind !== 'MoveAway' || !mayCancel(rescue) || present.some(({ isExcluded }) => isExcluded)) return step;
@@ -128,9 +130,9 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   const mayStopPageserver = ({ id, status }: Holder) =>
     input.replicas.some((each) => each.id === id && each.state === 'Damaged') &&
     position.lowestLsn < maxLsn(status.commitLsn, keepLsn);
-  // If a replica is ahead of any shard, make the pageserver read that replica before any relay is created. A relay on the replica's
-  // own member would replace the replica and its WAL. A relay on another member would form a majority with the replica, and the two could
-  // elect a compute.
+  // If a remaining replica has WAL that some shard lacks, make the pageserver read that replica first. Only afterwards may the rescue
+  // create a relay, the temporary replica that serves WAL from remote storage. On the same member, the relay would replace the remaining
+  // replica and its WAL. On another member, the two would form a majority, and could elect a compute.
   const feedsFirst = (each: Holder) =>
     canFeed(each) &&
     isBeyond(each.status, { lsn: maxLsn(position.lowestLsn, keepLsn), foreignTerm }, input.baseline) &&
@@ -173,9 +175,9 @@ function mayBeRead(status: ReplicaStatus, position: Scene['position']): boolean 
 }
 
 /**
- * Returns a refusal in place of `step` if that step would restart a pod in vain: `restore` creates no seed while a peer has WAL after the
- * seed's LSN. Letting the pageserver read that WAL first is not an option. `followNewWal` runs before this function, and would already have
- * done so if the pageserver could read the WAL.
+ * Returns a refusal in place of `step` if that step would restart a pod in vain. The restart is meant to make `restore` create an empty
+ * replica (a seed), but `restore` refuses while another member has WAL after the seed's LSN. The pageserver cannot read that WAL first: if
+ * it could, `followNewWal` would already have arranged that.
  */
 export function unlessRefusedByRestore({ input, replicas }: Scene, step: RescueStep): RescueStep {
   if (step.kind !== 'Restart' || step.seed === undefined) return step;

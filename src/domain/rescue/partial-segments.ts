@@ -26,8 +26,9 @@ export function mayContinue(log: UploadedLog, seed: Start, baseline: Baseline | 
   const { terms, term, endLsn, rescue } = baseline;
   const ofRescue = rescue !== undefined && terms.length === 0 ? term : INITIAL_TERM;
   if (log.term < (terms.findLast(({ lsn }) => lsn <= seed.lsn)?.term ?? ofRescue)) return false;
-  // If the segment's term is higher than the baseline's, the segment must reach the baseline's end, because a new term begins after all
-  // earlier commits. Otherwise the segment must have no commits after the LSN at which the next term in the baseline began.
+  // Check that the partial segment fits the baseline's terms. Say that the baseline has term 5, then term 6 from 0/300, and commits up to
+  // 0/400. A segment of term 7 must reach 0/400, because a new term begins after all earlier commits. A segment of term 5 must have no
+  // commits after 0/300, where term 6 took over.
   if (log.term > term) return log.flushLsn >= endLsn;
   const next = terms.find((each) => each.term > log.term);
   return next === undefined || minLsn(log.commitLsn, log.flushLsn) <= next.lsn;

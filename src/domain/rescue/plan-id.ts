@@ -31,16 +31,17 @@ export function identify(
   // Release 0.1.1 of the operator hashed fewer fields into the id. Still accept a decision for a plan that was stored by that release.
   const isOfRelease =
     decision?.id === earlier.id && earlier.id === hash(boundBy(lostBytes)) && lostBranches.length === 0;
-  // While a compute writes, a different replica may be the most advanced at each read. So the id stays the same if the survivor changes to
-  // another replica whose last WAL is from the same term.
+  // The id includes the survivor, the replica that the plan copies. But while a compute writes, the most advanced replica, and with it the
+  // survivor, may be a different one at each read. To keep the id stable, treat all replicas whose last WAL is from the survivor's term as
+  // the same survivor.
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
-  // Check whether this plan differs from the earlier plan only by keeping more WAL. To check, compute the id again with the earlier
-  // `keepLsn`, and compare the result with the earlier id. The id also depends on the number of lost bytes, which may have changed since
-  // the earlier plan. That plan's number has to be reconstructed, so try three cases:
-  // - The additional WAL is new commits. As many bytes are lost as before.
-  // - The earlier plan counted the additional WAL as lost. To get the earlier number, count the lost bytes from `earlier.keepLsn`.
-  // - Both: the additional WAL has all that the earlier plan counted as lost, up to the baseline's end, and new commits after that.
+  // Keep the earlier id if the only change is that this plan keeps more WAL. To check that, hash this plan with the earlier `keepLsn`, and
+  // see whether the earlier id comes out. The hash also needs the earlier plan's number of lost bytes, which has to be guessed. Say that
+  // the earlier plan kept WAL up to 0/300, and this one keeps WAL up to 0/400. Try three cases:
+  // - The WAL from 0/300 to 0/400 is new commits. The earlier plan lost as many bytes as this one.
+  // - That WAL was lost, and has turned up again. The earlier plan's loss began at 0/300.
+  // - That WAL is partly both. The earlier plan lost the WAL from 0/300 to the baseline's end, and the rest is new commits.
   const lostUpTo = (committedLsn: Lsn) => lostBytesOf({ ...plan, lsn: earlier.keepLsn, committedLsn });
   const lostBefore = [lostBytes, lostUpTo(plan.committedLsn)];
   if (baseline !== undefined && plan.committedLsn <= plan.lsn) lostBefore.push(lostUpTo(baseline.endLsn));
@@ -61,8 +62,9 @@ export function withoutGrowingLoss(
   refusal: RescueRefusal | undefined,
   baseline: Baseline | undefined,
 ): Draft {
-  // With these refusals the timeline can only be retired. Retiring deletes no WAL, so the id need not cover the size of the loss. That size
-  // may still be growing: a compute may be writing to a replica that the rescue cannot use, or writing WAL that only some shards read.
+  // Leave the size of the loss out of the plan's id if the timeline cannot be rescued, and can only be given up (retired). Retiring deletes
+  // no WAL, so a person need not agree to an exact size. And the size may still be growing: a compute may be writing to a replica that the
+  // rescue cannot use, or writing WAL that only some shards read.
   if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' || refusal === 'HistoriesJoined')
     return { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
   // If the baseline describes the history of a compute that started on outdated replicas, `committedLsn` grows with each commit of that
@@ -72,12 +74,12 @@ export function withoutGrowingLoss(
 }
 
 /**
- * Adds the id of the last rescue to the salt, unless the salt contains that id already.
+ * Adds the id of the last rescue to the *salt*, unless the salt contains that id already. The salt is a text that is hashed into a plan's
+ * id, so that each loss of a timeline gets a different id.
  *
- * The salt is hashed into a plan's id, so that each loss gets a new id. The salt is the last value of the annotation
- * `safekeeper.dev/rescue` that the operator has handled. But `autoRescue` begins a rescue without an annotation, and so leaves the salt
- * unchanged. If an idle timeline were then lost again, the new plan would get the id of the last rescue. The stored state of that rescue
- * would be mistaken for the state of the new one.
+ * Normally the salt is the last value of the annotation `safekeeper.dev/rescue` that the operator has handled, which changes with each
+ * rescue. But `autoRescue` uses no annotation. So without this function, an idle timeline that is lost again after an automatic rescue
+ * would get the same id twice. The operator would then mistake the stored state of the old rescue for that of the new one.
  */
 export function withLastRescue(salt: string, lastId = ''): string {
   return salt.includes(lastId) ? salt : `${salt} ${lastId}`;

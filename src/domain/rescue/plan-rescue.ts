@@ -39,9 +39,11 @@ const RESCUED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether the timeline needs a rescue: too few witnesses are left for a recovery, and at least one replica is known to be lost or bad.
- * Members that are merely unreachable call for no rescue. There is one exception: if the stored plan, `earlier`, has a `foreignTerm`, the
- * timeline keeps a plan even while the members are unreachable, because nothing but the plan stores that term.
+ * Whether the timeline needs a rescue: too few intact replicas are reachable for an ordinary recovery, and at least one replica is known to
+ * be lost or bad.
+ *
+ * Members that are merely unreachable call for no rescue, with one exception. The stored plan (`earlier`) may name a compute that started
+ * on outdated replicas (`foreignTerm`). The timeline then keeps its plan, because the operator would otherwise forget that compute.
  */
 export function needsRescue({ plan, members, replicas }: Planned, earlier?: EarlierPlan): boolean {
   return (
@@ -119,9 +121,11 @@ function planAfterJoin(input: RescueInput, joinedLsn: Lsn, salt: string): Rescue
 }
 
 /**
- * The members whose replica a rescue with seeds has to delete, because no `restore` can move it to quarantine. Deleting an empty replica
- * needs no consent. But an empty replica is listed too if it could get WAL at any moment. That is the case if a compute has connected to
- * it, and another listed replica has outdated WAL for that compute to copy.
+ * The members whose replica has to be deleted to make room for a new, empty one (a seed), because their pod has no `restore` to move it to
+ * quarantine. A person has to allow these deletions.
+ *
+ * An empty replica is normally left out, because deleting it loses nothing. But it is listed if it could get WAL at any moment: a compute
+ * has connected to it, and could fill it with the outdated WAL of another listed replica.
  */
 function replicasToDelete({ replicas, managed }: RescueInput): SafekeeperId[] {
   const logs = replicas.flatMap(({ id, status }) =>

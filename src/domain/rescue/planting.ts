@@ -30,12 +30,12 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
 }
 
 /**
- * Gives the members their seeds in the given order. Returns the next step, or undefined once every member has a seed.
+ * Gives the members their seeds (new, empty replicas) in the given order. Returns the next step, or undefined once every member has a seed.
  *
- * There is one exception to that order. Say that a majority of the members has replicas already, and the next step would restart a pod that
- * has all WAL up to the seeds' position. Members with neither a replica nor a seal then get their seeds first. Otherwise the timeline would
- * lose its majority during that restart. A compute could then create an empty replica on a member that has none, and be elected without the
- * restarting pod's WAL.
+ * There is one exception to the order. Say that safekeepers 1 and 2 have replicas, and safekeeper 3 has neither a replica nor a seal. The
+ * next step would restart the pod of safekeeper 1, which has all WAL up to the seeds' position. Safekeeper 3 then gets its seed first.
+ * Otherwise a compute could create an empty replica on safekeeper 3 during the restart, and be elected by 2 and 3, without the WAL of
+ * safekeeper 1.
  */
 export function nextPlanting(scene: Scene, order: readonly Present[]): RescueStep | undefined {
   const { input, replicas, seed } = scene;
@@ -65,12 +65,15 @@ export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly Safekeep
 }
 
 /**
- * The next step that keeps a compute from being elected before all seeds are ready. There are two such steps:
- * - An outdated replica in a pod that the operator cannot restart with `restore` is removed. A majority of outdated replicas could elect a
+ * The next step that keeps a compute from being elected before all of the rescue's new replicas (seeds) are ready. There are two such
+ * steps:
+ * - Remove an outdated replica, if the operator cannot restart its pod with `restore`. A majority of outdated replicas could elect a
  *   compute.
- * - In a timeline without generations, a member that has neither a replica nor a seal is excluded. Otherwise a compute would create an
- *   empty replica there, which would form a majority with a relay or a seed on another member. This is done only while a relay may exist,
- *   or once another member has been excluded.
+ * - Exclude a member that has neither a replica nor a seal. The exclusion leaves a tombstone, so that no compute can create an empty
+ *   replica there. That replica would form a majority with the first replica that the rescue creates on another member.
+ *
+ * A member is excluded only in a timeline without generations. In addition, another member must be excluded already, or the rescue must be
+ * in a phase in which a temporary replica (a relay) may serve WAL from remote storage.
  */
 export function keepComputesAway(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas, seed } = scene;
@@ -87,9 +90,9 @@ export function keepComputesAway(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Deletes an empty replica at the pageserver's position before `restore` searches remote storage. A compute or an earlier rescue may have
- * created such a replica. If `restore` finds no WAL, it creates a seed that looks just the same. So the rescue would mistake the empty
- * replica for that seed, and skip the search. The replica is not deleted if a connected compute could start on it.
+ * Deletes an empty replica at the pageserver's position, so that the rescue does not skip its search of remote storage. When `restore` has
+ * searched and found no WAL, it leaves just such an empty replica. So one that a compute or an earlier rescue has left would look as if the
+ * search were done. The replica is not deleted if a connected compute could start on it.
  */
 export function clearForProbe({ rescue, replicas, position }: Scene): RescueStep | undefined {
   if (!rescue.readsPartialSegments) return undefined;

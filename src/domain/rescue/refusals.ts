@@ -29,9 +29,9 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
   const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
-  // Refuse if a replica has usable WAL that the pageserver cannot reach. Say that the plan keeps the WAL up to 0/300, and a replica has WAL
-  // from 0/400 to 0/500. Normally, WAL from remote storage may fill that gap. But the rescue does not use remote storage if a segment there
-  // was overwritten by a compute that started on outdated replicas.
+  // Refuse if a gap separates the pageserver from a replica's usable WAL. Say that the plan keeps the WAL up to 0/300, and a replica has
+  // WAL only from 0/400 to 0/500. There is no refusal if remote storage can supply the WAL that the plan lacks. But remote storage cannot
+  // fill the gap if a compute that started on outdated replicas has overwritten a segment there (`isMixed`).
   const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
   const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
   if (
@@ -40,9 +40,9 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
     )
   )
     return 'WalBehindGap';
-  // Refuse if no member can take a seed. The rescue needs at least one seed, to search remote storage or to wait for a compute. But a seed
-  // never replaces a replica that has usable WAL after the seed's LSN. Every member may have such a replica if the plan does not let the
-  // pageserver read that WAL first, for example because the replicas are damaged.
+  // Refuse if no member can take a seed (a new, empty replica). The rescue needs at least one seed, to search remote storage or to wait for
+  // a compute. A member cannot take one if its replica has usable WAL after the seed's LSN, because that WAL would be lost. Normally the
+  // pageserver reads such WAL first. But the plan may rule that out, for example because the replicas are damaged.
   const canTakeSeed = ({ id, status }: Replica) =>
     !plan.absent.includes(id) && (status === undefined || !isBeyond(status, plan, baseline));
   if (!replicas.some(canTakeSeed)) return 'WalBehindGap';

@@ -80,14 +80,12 @@ interface Leaving {
 }
 
 /**
- * The last LSN of the WAL that stays in remote storage although the rescue gives it up; 0 if there is no such WAL. This WAL either comes
- * from a compute that started on outdated replicas, or is not proven to continue the pageserver's WAL. The result goes into the baseline's
- * `replacedEndLsn`, so that later rescues do not use this WAL. Storing the baseline's `endLsn` there would not be enough, because this WAL
- * may lie after `endLsn`.
- *
- * If a plan shows that a compute started on outdated replicas, that compute's uploaded WAL is counted even before the rescue begins. The
- * reason is that the operator learns of those uploads only from the compute's replicas, which may be lost before a rescue searches remote
- * storage.
+ * Where the WAL ends that the rescue gives up, but that stays in remote storage; 0 if there is none. The result is stored in the baseline
+ * (`replacedEndLsn`), so that later rescues do not use this WAL. The baseline's own `endLsn` would not do, because this WAL may reach
+ * further. There are two kinds of such WAL:
+ * - WAL that is not proven to continue the pageserver's WAL.
+ * - WAL of a compute that started on outdated replicas. It counts as soon as a plan names that compute, even before the rescue begins. Only
+ *   the compute's replicas show how much was uploaded, and they may be lost before a rescue searches remote storage.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
   if (rescue === undefined || !['Planned', 'Uploading', 'Seeding', 'Copying'].includes(rescue.phase))

@@ -57,7 +57,7 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
    * because a branch begins within them.
    */
   readonly emptyRecords?: 'Droppable' | 'Needed' | undefined;
-  /** See `MemberFacts.hadOutdatedVoters`. */
+  /** Whether outdated replicas could have elected a compute since the timeline last had a quorum (`MemberFacts.hadOutdatedVoters`). */
   readonly hadOutdatedVoters?: boolean | undefined;
   readonly ancestry?: Ancestry | undefined;
   /** A person's decision from the annotation `safekeeper.dev/rescue`. Undefined once the operator has marked that value as handled. */
@@ -99,9 +99,12 @@ export interface RescuePlan {
   /** The LSN at which the timeline goes on. It may increase during the rescue, if more WAL is found. */
   readonly lsn: Lsn;
   /**
-   * A rescue with this id must keep the WAL at least up to this LSN. If less is left, the rescue is abandoned. In a plan, this is `lsn` as
-   * it was when the plan got its id. When the rescue begins, the value rises to the `lsn` of that moment. It is lowered later only to leave
-   * out WAL records that change no data. It is 0 if an earlier release of the operator began the rescue.
+   * The LSN up to which the rescue promises to keep the WAL. If less is left, the rescue is abandoned.
+   * - In a plan, it is the `lsn` that the plan had when it got its id.
+   * - When the rescue begins, it rises to the plan's current `lsn`. It rises again if a replica with more WAL turns up for the pageserver.
+   * - It is lowered only to leave out WAL records that change no data.
+   *
+   * It is 0 if an earlier release of the operator began the rescue.
    */
   readonly keepLsn: Lsn;
   /** Branches that begin after `lsn`, or in a history that was replaced. */
@@ -110,15 +113,15 @@ export interface RescuePlan {
   readonly committedLsn: Lsn;
   /** The pageserver's position; undefined if no pageserver was asked. */
   readonly pageserverLsn: Lsn | undefined;
-  /** See {@link RescueInput.remoteLsn}. */
+  /** Where the whole segments in remote storage end, if they reach further than every replica. See {@link RescueInput.remoteLsn}. */
   readonly remoteLsn: Lsn | undefined;
-  /** See {@link RescueInput.unusedRemoteLsn}. */
+  /** The end of WAL in remote storage that the rescue does not use, because it is not proven to continue the pageserver's WAL. */
   readonly unusedRemoteLsn: Lsn | undefined;
   /** Whether `restore` looks for partial segments before the seeds are created. */
   readonly readsPartialSegments: boolean;
   /** Whether a compute has written its term history to a replica since the loss. A compute cannot do that on a sealed replica. */
   readonly hasCompute: boolean;
-  /** See `knownForeignTerm`. */
+  /** The term of a compute that has started on outdated replicas, and so writes another history (see `knownForeignTerm`). */
   readonly foreignTerm: Term | undefined;
   /** How many bytes of known commits before `lsn` have been replaced by other WAL. */
   readonly replacedBytes: bigint;
@@ -151,9 +154,9 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
 }
 
 /**
- * Whether the rescue would shut out a running compute whose election the operator has not seen, that is, a compute with a higher term than
- * any known one. Outdated replicas may have elected such a compute. So the rescue does not let it write to the seeds, and gives up its
- * commits.
+ * Whether the rescue would reject a running compute whose term is higher than any that the operator has seen. It does so if it creates
+ * empty replicas (seeds), and outdated replicas could have elected a compute unnoticed. Such a compute may have another history, so it must
+ * not write to the seeds, and its commits are given up.
  */
 export function refusesUnseenCompute({ hadOutdatedVoters = false }: RescueInput, { survivor }: RescuePlan): boolean {
   return hadOutdatedVoters && survivor === undefined;

@@ -78,10 +78,11 @@ function takeBack({ observation }: RescueInput, rescue: Rescue): RescueStep | un
 }
 
 /**
- * Ends the wait for a member that `spec.replace` has meanwhile declared gone for good, and that will therefore never respond. Usually the
- * rescue is abandoned, because a person has to make a new decision to give up that member's WAL. But once all seeds have been created, the
- * member has only a seed, and no WAL from before the loss. The rescue then goes on without that member. `requireQuorum` checks that the
- * other seeds are a majority.
+ * Ends the rescue's wait for a member that a person has meanwhile declared gone for good (`spec.replace`). What happens depends on the
+ * phase:
+ * - Usually the rescue is abandoned. The member may have WAL from before the loss, and giving that up needs a new decision by a person.
+ * - Once every member has got an empty replica (a seed), the gone member has no such WAL, so the rescue goes on without it. `requireQuorum`
+ *   checks that the remaining seeds are a majority.
  */
 function unlessInVain(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const gone = step?.kind === 'Wait' && step.on === 'Member' ? input.replaced?.find((id) => id === step.id) : undefined;
@@ -165,10 +166,11 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 }
 
 /**
- * Returns the step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to force an upload. `step` is what the
- * rescue would otherwise do next. While `step` is part of the upload, the result is undefined. Waiting for the pageserver to read WAL from
- * remote storage counts as part of the upload too, because an operator that restarts in the middle of an upload goes through that wait
- * again.
+ * Returns the step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to make the pageserver upload. Returns
+ * undefined while that upload is still going on, which is judged by `step`, the rescue's next step otherwise.
+ *
+ * A wait for the pageserver to read WAL from remote storage also counts as part of the upload. The reason is that an operator which
+ * restarts in the middle of an upload repeats that wait before it continues the upload.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =

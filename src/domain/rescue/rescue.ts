@@ -41,8 +41,9 @@ export interface SurvivorFacts extends CommonFacts {
   readonly way: 'Survivor';
   readonly survivor: SafekeeperId;
   /**
-   * Set if the rescue began as one that creates seeds, and then switched to copying its source replica (`copyInstead`). The value has the
-   * rescue's fields from before the switch.
+   * Set if the rescue has changed its method (`copyInstead`). It first meant to let the pageserver read a remaining replica, and then to
+   * create empty replicas (seeds). Now it copies that remaining replica instead. The value keeps the fields that the rescue had before the
+   * change.
    */
   readonly detour: Detour | undefined;
 }
@@ -107,8 +108,8 @@ export type PageserverPhase =
    */
   | ({ readonly phase: 'Feeding'; readonly source: SafekeeperId } & Replay)
   /**
-   * One member gets a seed at `lsn`, and looks for later WAL in remote storage. The pageserver has uploaded its data up to `lsn`. One
-   * replica is no majority, so no compute can be elected yet.
+   * The rescue searches remote storage for WAL after `lsn`, the position up to which the pageserver has uploaded its data. For the search,
+   * one member gets a seed (an empty replica) at `lsn`. One replica is no majority, so no compute can be elected yet.
    */
   | { readonly phase: 'Probing' }
   /** Remote storage has WAL from `lsn` to `remoteLsn`. One member is the relay that serves this WAL to the pageserver. */
@@ -121,9 +122,10 @@ export type PageserverPhase =
   /** Every member gets a seed at `lsn`. When this phase began, the pageserver was at `lsn`, and had uploaded all data before it. */
   | ({ readonly phase: 'Seeding' } & Replay)
   /**
-   * If a compute is still running, the rescue makes it continue on the seeds. The rescue enters the compute's term in each seed's term
-   * history, and then uses a fence to make the compute hold a new election. This phase begins once every member has a seed at `lsn`, or
-   * once a compute was elected on the seeds. No replica is replaced in this phase.
+   * If the compute from before the loss is still running, the rescue makes it continue on the new, empty replicas (the seeds). The rescue
+   * enters the compute's term in each seed's term history. Then it raises the seeds' term (a fence), which makes the compute hold a new
+   * election. This phase begins once every member has a seed at `lsn`, or once a compute was elected on the seeds. No replica is replaced
+   * in this phase.
    */
   | ({ readonly phase: 'Resuming' } & Replay)
   /**
@@ -140,9 +142,9 @@ export type PageserverPhase =
 
 interface Replay {
   /**
-   * Whether the pageserver has read all usable WAL in remote storage. If not, the rescue searches remote storage again after the
-   * pageserver's next upload. In the phase `Seeding` and later, the field is false only if a compute was elected before the pageserver had
-   * finished reading.
+   * Whether the pageserver has read all usable WAL in remote storage. While this is false, the rescue searches remote storage again after
+   * the pageserver's next upload. Normally it is true from the phase `Seeding` on. It stays false if a compute was elected before the
+   * pageserver had finished reading.
    */
   readonly isReplayed: boolean;
 }
@@ -210,9 +212,9 @@ export function awaitsCompute(rescue: Rescue): boolean {
 }
 
 /**
- * The fingerprint of the last commits before the loss. A compute that sends matching WAL is proven to be the compute from before the loss.
- * Undefined if the fingerprint covers WAL from before the seeds' start LSN: a compute sends no WAL from before that LSN, so the fingerprint
- * could not be checked.
+ * The fingerprint (a digest) of the last commits before the loss. If a compute sends WAL with the same digest to the new replicas, it is
+ * proven to be the compute from before the loss. Undefined if the fingerprint begins before the new replicas do: no compute sends them that
+ * earlier WAL, so the digest could not be checked.
  */
 export function awaitedCommits(rescue: Rescue | undefined): Fingerprint | undefined {
   if (rescue?.phase !== 'Resuming' || rescue.lastCommits === undefined) return undefined;

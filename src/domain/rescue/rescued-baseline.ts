@@ -22,10 +22,12 @@ function chosenHistory(input: RescueInput, rescue: Rescue): Baseline | undefined
 }
 
 /**
- * The new baseline for a rescue that copies a survivor. Its `commitLsn` is set so that a replica counts as hollow if it lacks commits of
- * the survivor. But if an intact replica merely lags, `commitLsn` is lowered to the end of that replica's WAL, so that the replica does not
- * count as hollow. That exception is not made if the person's decision has declared members gone: the lagging replica may then be needed
- * for a majority, so it must have all commits.
+ * The new baseline for a rescue that copies one remaining replica, the survivor. A replica that ends before the baseline's `commitLsn`
+ * counts as hollow, and gets a copy. So `commitLsn` is normally the end of the survivor's commits, say 0/400.
+ *
+ * If another replica is intact and merely lags, say at 0/300, `commitLsn` is lowered to 0/300, so that this replica stays. But it is not
+ * lowered if the person's decision has declared members gone. The lagging replica may then be needed for a majority, so it must have all
+ * commits.
  */
 function baselineOfSurvivor(
   { observation, replicas, pageserver, baseline, wallTimeMs }: RescueInput,
@@ -34,10 +36,11 @@ function baselineOfSurvivor(
   const status = statusOf(observation, rescue.survivor);
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
-  // Estimate how much of the survivor's WAL is committed, and err on the high side. If the estimate is too low, replicas that lack the last
-  // commits count as intact, and get no copy. If it is too high, at worst a lagging replica is replaced needlessly. The survivor's own
-  // commit position may be too low after a restart. So also use the baseline's end, the rescue's `committedLsn`, and the end of a
-  // history that was replaced: a survivor from an old disk may have that history.
+  // Estimate how much of the survivor (the replica that is copied) is committed, and err on the high side. With too low an estimate,
+  // replicas that lack the last commits would count as intact, and get no copy. With too high an estimate, at worst a lagging replica is
+  // replaced needlessly. The survivor's own commit position may be too low after a restart, so also consider:
+  // - the baseline's end and the rescue's `committedLsn`;
+  // - the end of an older history that was replaced (`replacedEndLsn`), because a survivor from an old disk may have that history.
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), maxLsn(knownLsn, baseline?.replacedEndLsn ?? INVALID_LSN));
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);

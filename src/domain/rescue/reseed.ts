@@ -32,10 +32,9 @@ type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 /** Within this time, a pageserver with the default `compaction_period` writes out all WAL in its memory that changes data. */
 export const FLUSH_MS_MAX = 25_000;
 /**
- * How long the rescue waits before it makes the pageserver drop WAL records that change no data. The drop affects the whole tenant: the
- * pageserver goes back to its last upload on every timeline. Other timelines of the tenant may be in a rescue too. The wait gives each of
- * those rescues time to lower its stored `keepLsn` to the LSN of its timeline's last upload. Otherwise the drop would take away WAL that
- * those rescues have promised to keep.
+ * How long a rescue waits before it makes the pageserver drop WAL records that change no data. The wait protects rescues of the tenant's
+ * other timelines, because the drop takes the pageserver back to its last upload on all of them. Each of those rescues has promised to keep
+ * the WAL up to some LSN (`keepLsn`). It needs time to lower that LSN to its timeline's last upload, or the drop would break its promise.
  */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
@@ -100,8 +99,9 @@ export const replay = phaseWithSeed<PageserverRescueIn<'Replaying'>>((scene, rel
   const { input, rescue, position } = scene;
   const { lowestLsn, uploadedLsn, isUploaded } = position;
   const planting = plant(scene, relay);
-  // If the relay has to be created again, and its WAL ends in a partial segment, go back to `Uploading`, which leads to `Probing`. Only in
-  // `Probing` does `restore` search remote storage, and fetch the partial segment.
+  // The relay (the temporary replica that serves WAL from remote storage) is missing, and has to be created again. If its WAL ends in a
+  // partial segment, `restore` has to fetch that segment again, which it does only in the phase `Probing`. So go back to `Uploading`, the
+  // phase before `Probing`.
   if (planting !== undefined && rescue.readsPartialSegments && rescue.remoteLsn % BigInt(SEGMENT_BYTES) !== 0n)
     return enter(input, rescue, { phase: 'Uploading', remoteLsn: undefined });
   if (planting !== undefined) return planting;
@@ -124,9 +124,10 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   const { lowestLsn: lsn } = position;
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (isSaved(scene)) return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn });
-  // Normally the rescue keeps the relay until the pageserver has uploaded all that it has read from the relay. But WAL records that change
-  // no data are never uploaded. If only such records are left, the rescue may tell the pageserver to drop them. So replace the relay with a
-  // seed first. Otherwise the relay would send the dropped records again.
+  // The relay, the temporary replica that serves WAL from remote storage, normally stays until the pageserver has uploaded all that it has
+  // read. But the pageserver never uploads WAL records that change no data. If only such records are left (`emptyRecords`), the rescue may
+  // tell the pageserver to drop them. Before that, replace the relay with an empty replica (a seed), or the relay would send the dropped
+  // records again.
   if (input.emptyRecords === undefined) return forceUpload(scene);
   const relay = present.find(({ status }) => status !== undefined && isRelay(status));
   return plant(scene, relay) ?? forceUpload(scene);
@@ -135,10 +136,11 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 /** The step of the phase `Seeding`: every member gets a seed at the pageserver's final position. */
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
-  // If the pageserver's shards are at different positions, only the compute from before the loss can bring them to the same position. So
-  // create one seed, and wait to see whether that compute connects. It is recognized by the Postgres system id that it sends to the seed. A
-  // newly started compute cannot be mistaken for it. A new compute sends its system id only after `postgres --sync-safekeepers` has
-  // finished, and that command needs a majority, which one seed is not.
+  // If the pageserver's shards have read up to different LSNs, only the compute from before the loss can still send the WAL that the slower
+  // shards lack. So create a single empty replica (a seed), and wait to see whether that compute connects.
+  //
+  // The sign of that compute is that the seed receives a Postgres system id. A newly started compute sends its system id only after
+  // `postgres --sync-safekeepers` has finished. That command needs a majority, so it cannot finish with a single seed.
   if (position.lowestLsn !== position.highestLsn && !hasOldComputeCome(scene)) {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
@@ -218,9 +220,9 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
 
 function uploadAgain(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas, seed } = scene;
-  // Normally the rescue goes back to `Uploading` or `Finalizing` if the pageserver's position has changed. But in `Probing`, the pageserver
-  // may already be reading from a relay that `restore` has created, before the rescue has entered `Replaying`. That is no reason to go
-  // back.
+  // If the pageserver's position has changed, the pageserver normally has to upload again, so the rescue goes back to `Uploading` or
+  // `Finalizing`. But a change is expected while the pageserver reads WAL from remote storage through a temporary replica (a relay). That
+  // can begin as early as in the phase `Probing`, as soon as `restore` has created the relay.
   const isRelayed =
     isProbedByRestore(rescue) &&
     position.lowestLsn >= rescue.lsn &&
@@ -281,11 +283,13 @@ function isSaved({ position, rescue }: Scene): boolean {
 function forceUpload(scene: Scene<Upload>): RescueStep {
   const { input, rescue, position } = scene;
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
-  // The pageserver's last WAL records change no data, so the pageserver will never upload them. Dropping these records does not help if
-  // there is a source replica, because the pageserver would read them from the source again. So with a source, either copy the source
-  // instead of creating seeds, or go on without waiting for the upload.
+  // The pageserver's last WAL records change no data, so the pageserver will never upload them. Normally the rescue makes the pageserver
+  // drop them. That is useless if the rescue has a source (a remaining replica that the pageserver reads), because the pageserver would
+  // read the records from it again. So with a source, either copy that replica to the other members, or go on without waiting for the
+  // upload.
   const source = sourceOf(scene);
-  // The source cannot be copied once a member is excluded, because only a seed can be created over a tombstone.
+  // Copying the remaining replica is no option once the rescue has excluded a member. The exclusion has left a tombstone there, which
+  // blocks a copy. Only a new, empty replica (a seed) can be created despite a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
   const isIntact = input.replicas.some(({ id, state }) => id === source?.id && state !== 'Damaged');
   // Do not copy the source if it lacks known commits and remote storage has yet to be searched for them. A rescue that copies the source
@@ -333,12 +337,12 @@ function hasReplayEnded(
   const readForMs = input.nowMs - (input.memory.positions.get(relay.id)?.readSinceMs ?? input.nowMs);
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&
-    // Keep waiting if another shard has read further than the slowest one, within the relay's WAL. That shows that the slowest shard's
-    // next record is complete, so that shard can still read it.
+    // Keep waiting if another shard has read further than the slowest one, but not past the end of the WAL in remote storage. The slowest
+    // shard has then not stopped at an incomplete record, because the other shard has read that record.
     (lowestLsn === highestLsn || highestLsn > rescue.remoteLsn) &&
-    // A pageserver that stops advancing may have reached the end of the relay's WAL. Conclude that only if the pageserver has had time to
-    // read from the relay. Otherwise the pageserver may not have connected yet, or the operator may have read its position just before it
-    // connected.
+    // Before concluding that the pageserver has read all that it can, check that it has had time to read from the relay (the replica that
+    // serves the WAL from remote storage). Its position also stands still if it has not connected yet, or if the operator read the position
+    // just before it connected.
     ((relay.status?.isRead === true && readForMs >= REPLAY_STALL_MS) || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);

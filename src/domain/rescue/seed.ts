@@ -28,8 +28,8 @@ export interface Seed {
    */
   readonly lastCommitUs?: bigint | undefined;
   /**
-   * The term of the last compute that wrote WAL, as far as that is known. It becomes the last term in the seed's term history. The seed's
-   * current term, which decides its votes, is at most this value.
+   * The term of the last compute that wrote WAL, as far as that is known. The seed's term history ends with this term. The seed's current
+   * term (it votes only for higher ones) is set no higher than this value.
    */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */
@@ -121,10 +121,12 @@ export function objectionToSeed(
 const BORROWED_HOST = 'rescue.invalid';
 
 /**
- * The temporary membership configuration with which a seed is created despite a tombstone. The code calls this configuration *borrowed*. It
- * has generation 1, because a safekeeper overrides a tombstone only for a generation above 0. `members` is empty on purpose: a walproposer
- * would adopt any listed members and wait for them for ever, whereas an empty list merely makes the walproposer restart. `newMembers` has
- * only a marker, by which `isBorrowed` recognizes this configuration.
+ * A temporary membership configuration, which lets a rescue create a replica on a safekeeper that has a tombstone for the timeline. The
+ * code calls this configuration *borrowed*.
+ * - The generation is 1, because a safekeeper overrides a tombstone only for a generation above 0.
+ * - `members` is empty on purpose. A compute's walproposer would adopt any listed members, and wait for them for ever. An empty list merely
+ *   makes the walproposer restart.
+ * - `newMembers` has only a made-up host, by which `isBorrowed` recognizes this configuration.
  */
 export function borrowedBy(id: SafekeeperId): Membership {
   return { generation: generation(1), members: [], newMembers: [{ id, host: BORROWED_HOST, pgPort: 0 }] };

@@ -41,15 +41,18 @@ export interface SourceInput extends Evidence {
 }
 
 /**
- * Chooses the role of the most advanced usable replica: survivor (copied to the other members) or source (only read by the pageserver). The
- * replica becomes the survivor only if all of these hold:
- * - A rescue with seeds could not keep more WAL than the replica has.
- * - The replica has no WAL that a later term has replaced.
- * - The replica is not from before a migration.
- * - No compute that has started on outdated replicas would take the replica's WAL for its own.
+ * Decides what a rescue does with the most advanced usable replica. Either the replica is copied to the other members (it is the
+ * *survivor*). Or the pageserver only reads its WAL (it is the *source*), and the members then get empty replicas (*seeds*). Normally the
+ * replica is copied only if all of these hold:
+ * - Seeds would not save more WAL than the replica has.
+ * - None of the replica's WAL has been replaced in a later term.
+ * - The replica does not list members from before a migration.
+ * - The copies would be safe from a compute that has started on outdated replicas (`invitesForeignCompute`).
  * - Postgres can start where the replica ends.
- * - The replica counts as intact once a person has accepted the loss.
- * If the pageserver's position is not known, the replica always becomes the survivor.
+ * - The replica will count as intact once a person has accepted the loss.
+ *
+ * Some of these conditions are dropped if seeds cannot be created (see `maySeed` below). If the pageserver's position is not known, the
+ * replica is always copied.
  */
 export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
   const { pageserver, baseline, remoteLsn } = input;
@@ -65,24 +68,25 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
-  // If the WAL in remote storage reaches further than the replica's, use remote storage instead: the replica may end in WAL that a later
-  // term has replaced. But the rescue needs a seed to search remote storage. If the replica has WAL that the pageserver has not read,
-  // creating that seed may be impossible. In that case the replica becomes the source, so that the pageserver reads its WAL first.
+  // If remote storage has more WAL than the replica `best`, prefer remote storage, because the replica may end in WAL that a later term has
+  // replaced. To search remote storage, the rescue has to create an empty replica (a seed) on one member. WAL on `best` that the pageserver
+  // has not read yet can prevent that. In that case, let the pageserver read `best` first.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return hasToBeReadFirst(input, best, { lsn: lowestLsn, foreignTerm }) ? fed : none;
   if (staysHollow(input, best, foreignTerm)) return { ...fed, ...damagedSource(input, foreignTerm) };
-  // Prefer seeds to a copy if a branch begins after the replica's end. The compute from before the loss may still send the WAL up to the
-  // branch point, and only a rescue with seeds can tell that compute from a newly started one. Seeds are not preferred for this reason once
-  // another compute has replaced known WAL.
+  // If a branch begins after the end of the replica `best`, create empty replicas (seeds) instead of copying `best`. That may save the
+  // branch: the compute from before the loss may still send the WAL up to the branch point. Only with seeds can the rescue tell that
+  // compute from a newly started one. This reason no longer applies once another compute has overwritten known WAL (`replacedBytes`).
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
-  // Do not prefer seeds if a damaged replica has more WAL than `best`. Seeds would cut off that WAL, so the plan would be refused. The
-  // database could then go on only in a new branch at the pageserver's position, and would lose the later commits that `best` has.
+  // If a damaged replica has more WAL than `best`, copy `best` rather than create empty replicas (seeds). A plan with seeds would be
+  // refused, because they would cut off the damaged replica's WAL. The database could then go on only in a new branch at the pageserver's
+  // position, and would lose even the later commits that `best` has.
   const cutsOffWal = input.replicas.some(
     ({ state, status }) =>
       state === 'Damaged' && status !== undefined && isBeyond(status, { lsn: endLsn, foreignTerm }, baseline),
   );
-  // Do not prefer seeds either if `best` is the seed of an earlier rescue, and a compute was elected on it. No further seed is created
-  // while a member has such a replica (`objectionToSeed`), so only copies can give the timeline a majority.
+  // Also prefer to copy `best` if an earlier rescue created it as an empty replica (a seed), and a compute has since been elected on it.
+  // While a member has such a replica, no further seed is created (`objectionToSeed`). So only copies can give the timeline a majority.
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
   const areSeedsBetter =
     mayRegainBranch ||
@@ -94,12 +98,13 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
 }
 
 /**
- * Whether the rescue should create seeds instead of copying the replica, because only a rescue with seeds can write a WAL record
- * (append.ts). `endLsn` is the end of the replica's usable WAL.
+ * Whether the rescue has to write one WAL record before Postgres can start. If so, it must create empty replicas (seeds) instead of copying
+ * the remaining replica, because it writes that record only to seeds (append.ts). `endLsn` is the end of the remaining replica's usable
+ * WAL.
  *
- * Postgres needs the LSN at which the last WAL record begins, and a pageserver forgets that LSN in a crash. The pageserver learns it again
- * by reading one more record, but a replica that ends at the pageserver's position has none to offer. It makes no difference whether
- * computes were elected on the replica, because those computes could not start either.
+ * To start, Postgres needs the LSN at which the last WAL record begins. A pageserver forgets that LSN in a crash, and learns it again only
+ * by reading one more record. A replica that ends at the pageserver's position has no further record. Computes that were elected on the
+ * replica do not help, because they could not start either.
  */
 function needsRecord(pageserver: PageserverPosition, endLsn: Lsn, cutsOffWal: boolean): boolean {
   return !pageserver.isStartable && endLsn === pageserver.lowestLsn && !cutsOffWal;
@@ -129,10 +134,10 @@ function hasOldMembers({ movedTo, membership }: SourceInput, replica: ReplicaSta
 }
 
 /**
- * Whether the replica would count as hollow even as the survivor, so that nothing could be copied from it. Say that the replica ends at
- * 0/300, and a member's `peer_horizon_lsn` says that all members once had 0/400. That makes the replica hollow. A rescue ignores such a
- * `peer_horizon_lsn`, but only if no replica reaches it (`withoutOldHorizons`). So if a damaged replica reaches 0/400, the replica that
- * ends at 0/300 stays hollow.
+ * Whether the replica would still count as hollow (as lacking WAL that it once had) after a rescue chose it, so that it could not be
+ * copied. Say that the replica ends at 0/300, but a member's `peer_horizon_lsn` says that all members once had WAL up to 0/400. That makes
+ * the replica hollow. After a rescue, the operator ignores the value 0/400, provided that no replica reaches it (`withoutOldHorizons`). So
+ * if a damaged replica reaches 0/400, the value still counts, and the chosen replica stays hollow.
  */
 function staysHollow({ replicas, baseline }: SourceInput, { flushLsn }: ReplicaStatus, foreignTerm: Term | undefined) {
   const horizons = replicas.flatMap(({ status }) => status?.peerHorizonLsn ?? []).filter((lsn) => lsn > flushLsn);
@@ -190,12 +195,11 @@ function isDamaged({ state }: Replica): boolean {
 }
 
 /**
- * Whether the pageserver has to read the replica `best` before the rescue can search remote storage. The search needs a seed on one member,
- * and WAL that the pageserver has not read yet can prevent that seed:
- * - In pods with `restore`, one replica with such WAL is enough, because `restore` creates no seed while any member has it
- *   (`objectionToSeed`).
- * - In other pods, a seed may not replace a replica with such WAL. So no member can take the seed if every member that takes part in the
- *   rescue has such WAL.
+ * Whether the pageserver has to read the replica `best` before the rescue can search remote storage. For the search, one member must get an
+ * empty replica (a seed). A replica with WAL that the pageserver has not read yet can prevent that:
+ * - In pods with `restore`, one such replica on any member is enough, because `restore` then creates no seed (`objectionToSeed`).
+ * - In other pods, only the member that has such a replica cannot take the seed. So the search is prevented if all members that take part
+ *   in the rescue have one.
  */
 function hasToBeReadFirst(
   { replicas, baseline, managed }: SourceInput,
@@ -212,11 +216,12 @@ function hasToBeReadFirst(
  */
 function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
-  // Skip a replica that is not proven to continue the pageserver's history. One such case is `mayHideJoin`: the pageserver may have
-  // appended this replica's WAL to WAL of another history. That replica may still be chosen if the baseline notes lost commits
-  // (`replacedBytes`), because the note keeps the replica hollow until a person has read the plan's warning and agreed. Without the note,
-  // the replica is hollow only while the plan has no survivor. Choosing it as the survivor would then make it count as intact, without
+  // Skip a replica whose WAL is not proven to continue the pageserver's history. That includes a replica whose WAL the pageserver may have
+  // appended to WAL of another history (`mayHideJoin`). Choosing such a replica for copying would make it count as intact, without
   // anybody's consent.
+  //
+  // The exception for `mayHideJoin` is a baseline that notes lost commits (`replacedBytes`). That note keeps the replica from counting as
+  // intact until a person has read the plan's warning and agreed, so the replica may be chosen.
   const isDoubted = (replica: Replica) =>
     awaitsPageserver(replica, recorded, ingested) ||
     (mayHideJoin(replica, ingested) && baseline?.replacedBytes === undefined);
@@ -240,13 +245,14 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
 }
 
 /**
- * Whether remote storage may have more WAL of the replica's last segment than the replica has. Copying the replica would lose that WAL,
- * because the safekeepers would later overwrite the segment in remote storage. The replica's safekeeper cannot check for such WAL, because
- * it never reads a segment from remote storage while it has its own file of that segment. So this function has to guess, and returns true
- * in these cases:
+ * Whether remote storage may have a longer version of the replica's last segment. If the rescue copied the replica, the extra WAL would be
+ * lost, because the safekeepers would later overwrite that segment in remote storage.
+ *
+ * The result is a guess. The replica's safekeeper cannot check, because it never reads a segment from remote storage while it has its own
+ * file of that segment. The guess is true in these cases:
  * - In pods with `restore`: known commits lie after the replica's end, or the replica may have lagged without the operator noticing.
- * - In other pods: known commits reach the end of the segment. A stronger sign is required here, because the rescue would have to delete
- *   the replica in order to look in remote storage.
+ * - In other pods: known commits reach the end of the segment. These pods need a stronger sign, because the rescue would have to delete the
+ *   replica in order to look in remote storage.
  */
 function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
   const { remoteLsn, managed } = input;
@@ -256,8 +262,9 @@ function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: L
 }
 
 /**
- * Whether this replica may have lagged behind the lost replicas without the operator noticing. Normally the pageserver reveals a lag by
- * being ahead of the replica. But if the pageserver has restarted since its last commit, it may have lost the WAL by which it was ahead.
+ * Whether the lost replicas may have had more WAL than this one, without the operator noticing. Say that this replica ends at 0/300, and
+ * the lost ones reached 0/400. Normally the pageserver reveals that, because it has read up to 0/400. But a pageserver that has restarted
+ * since its last commit may have gone back to 0/300.
  */
 function mayLagUnseen({ lastCommit, baseline }: SourceInput, { compute, flushLsn }: ReplicaStatus): boolean {
   if (lastCommit === undefined || compute === 'Streaming') return false;

@@ -27,8 +27,9 @@ export type RescueStep =
   /** Tells a replica that its WAL is committed up to `lsn`. The pageserver reads only committed WAL. */
   | { readonly kind: 'SetCommit'; readonly id: SafekeeperId; readonly lsn: Lsn }
   /**
-   * Finds out whether a compute still connects to these seeds. If none does, the rescue's next state is `ifSilent`. Otherwise the rescue
-   * refuses with `NoPreviousRecord`.
+   * Finds out whether a compute still connects to the new replicas (seeds) on the members `ids`. If none does, the rescue goes on with the
+   * state `ifSilent`, in which it writes the WAL record that Postgres needs to start. That record would make a running compute panic, so if
+   * one connects, the rescue refuses with `NoPreviousRecord`.
    */
   | { readonly kind: 'ListenForCompute'; readonly ids: readonly SafekeeperId[]; readonly ifSilent: Rescue }
   /** Writes a WAL record that changes no data at `lsn`, and marks it as committed, as a compute elected in `term` would. */
@@ -53,7 +54,8 @@ export type RescueStep =
       readonly otherwise: Rescue;
     }
   /**
-   * Puts back a seed's true start LSN. `CompareRemoteWal` lowers that LSN for a moment, and the operator may have crashed in that moment.
+   * Puts back the true start LSN of a seed (a new, empty replica). The step `CompareRemoteWal` lowers that LSN for a moment, to read
+   * earlier WAL from remote storage. If the operator crashes in that moment, the LSN stays too low until this step corrects it.
    */
   | { readonly kind: 'ResetStart'; readonly id: SafekeeperId; readonly lsn: Lsn }
   /** Leaves the copying of the survivor to the ordinary recovery plan (`planRecovery`). */
@@ -86,10 +88,14 @@ export type RescueStep =
   | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
   /**
-   * Sets a seed's term history to the single term `writer`, the compute's term, and sets the seed's current term to `vote`.
-   * `ResetGeneration` also sets the seed's membership generation back to 0, after the seed was created with a temporary generation to
-   * override a tombstone. All changes are made in one request. With two requests, the seed could vote for a compute between them, and that
-   * vote would still count afterwards.
+   * Changes the terms of a seed (a new, empty replica). Its term history gets the single entry `writer`, the term in which the compute
+   * wrote. Its current term becomes `vote`.
+   *
+   * `ResetGeneration` also sets the seed's membership generation back to 0. That is needed if the seed was given a temporary generation, so
+   * that it could be created despite a tombstone.
+   *
+   * All changes are made in one request. Between two requests, the half-changed seed could vote for a compute, and that vote would still
+   * count afterwards.
    */
   | {
       readonly kind: 'SetTermHistory' | 'ResetGeneration';

@@ -31,8 +31,9 @@ import { abandon, enter, save } from './transitions.ts';
 
 type Resuming = PageserverRescueIn<'Resuming'>;
 /**
- * `Unproven`: the compute behaves like the compute from before the loss, but its WAL cannot be compared with the baseline's fingerprint to
- * prove that. The status stores this as `Started`.
+ * What the rescue concludes about a running compute. In addition to the values of `ComputeState`, there is `Unproven`: the compute behaves
+ * like the one from before the loss, but its WAL cannot be compared with the baseline's fingerprint to prove that. The status stores
+ * `Unproven` as `Started`.
  */
 type Verdict = ComputeState | 'Unproven';
 type Writer = Pick<PageserverFacts, 'term' | 'compute' | 'foreignTerm' | 'hasCompute'>;
@@ -59,20 +60,21 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
     return { kind: 'Wait', on: 'Compute' };
   if (rescue.compute === undefined || rescue.compute === 'Foreign')
     return waitedMs < COMPUTE_RECONNECT_MS ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, rescue.compute);
-  // Raise the fence only once. The election begins as soon as one member has the fence, and a second fence would make the compute
-  // panic.
+  // Raise the replicas' term (the fence) only once. The compute begins a new election as soon as one member has the higher term, and
+  // raising the term a second time would make the compute panic.
   const highest = highestTerm(input.replicas);
   if (highest < fenceTerm(rescue.term, 0)) return fenceSeeds(input, rescue, present, highest);
   return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, 'Stuck');
 }
 
 /**
- * Delays the fence, so that a newly started compute has time to be elected first. A compute that is elected only after the fence looks like
- * the compute from before the loss. The fence is delayed in two cases:
- * - The plan lists lost branches. The compute from before the loss has the WAL up to their branch points, whereas a newly started compute
- *   does not. If the rescue could not tell which of the two is writing, a person would have to decide whether the branches are still lost.
- * - A member was declared gone. With three members, a majority then needs both remaining seeds. So a newly started compute could not be
- *   elected until the last seed was created, and needs time for its election now.
+ * Waits a moment before the rescue raises the term of the new replicas (the fence). The wait helps to tell two kinds of compute apart. A
+ * newly started compute can be elected without the fence, whereas the compute from before the loss needs it. So a new compute that is
+ * elected only after the fence would look like the old one. The rescue waits in two cases:
+ * - The plan lists lost branches. Only the old compute has the WAL up to their branch points. If the rescue could not tell which compute is
+ *   writing, a person would have to decide whether the branches are still lost.
+ * - A member was declared gone. With three members, an election then needs both remaining replicas. The second has only just been created,
+ *   so a new compute has had no time for its election yet.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -131,10 +133,13 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * Whether the compute was elected only after a step of the rescue that can make a walproposer restart. There are two such steps: raising a
- * fence, and creating a seed with a temporary generation. The compute from before the loss needs the restart to be elected, whereas a newly
- * started compute does not. So such a late election suggests the compute from before the loss, and the rescue waits for it to send the lost
- * WAL. A late election is no proof, because a newly started compute can be slow.
+ * Whether the timing of the election suggests that this is the compute from before the loss. That compute can be elected only after its
+ * walproposer has restarted, whereas a newly started compute needs no restart. So the result is true if the election came only after a step
+ * of the rescue that can cause such a restart:
+ * - raising the replicas' term (a fence), or
+ * - creating a replica with a temporary membership generation.
+ *
+ * The rescue then waits for the compute to send the lost WAL. The timing is no proof, because a newly started compute can be slow.
  */
 function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
@@ -173,10 +178,11 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
 }
 
 /**
- * Ends a rescue with seeds. A branch that begins after the seeds' start is lost, unless the compute from before the loss has sent the WAL
- * up to the branch point again. With the verdict `Unproven`, a compute has sent WAL, but may not be the compute from before the loss.
- * Branches that begin within that WAL are not listed as lost here. Instead, lost-branches.ts marks them as in doubt, so that a person
- * decides.
+ * Ends a rescue that has created empty replicas (seeds), and settles which branches are lost. Say that the seeds begin at 0/300, and a
+ * branch begins at 0/400. The branch is lost, unless the compute from before the loss has sent the WAL up to 0/400 again.
+ *
+ * If a compute has sent that WAL, but is not proven to be the compute from before the loss (`Unproven`), the branch is not listed as lost
+ * here. Instead, lost-branches.ts marks it as in doubt, so that a person decides.
  */
 export function finish(
   input: RescueInput,
@@ -194,10 +200,10 @@ export function finish(
 }
 
 /**
- * Keeps the rescue from ending while the seeds begin after the pageserver's last upload. That happens if the WAL in between has only
- * records that change no data (`keepsEmptyRecords`). A restart of the pageserver would lose those records, and break the timeline, because
- * the seeds do not have them. The pageserver uploads them only together with a later record that changes data, so a compute has to write
- * first.
+ * Keeps the rescue from ending while some WAL exists only in the pageserver's memory. Say that the pageserver has uploaded up to 0/300, and
+ * the new replicas (seeds) begin at 0/400. That can happen if the records in between change no data (`keepsEmptyRecords`). A restart of the
+ * pageserver would lose those records, and break the timeline. The pageserver uploads them only together with a later record that changes
+ * data, so a compute has to write first.
  */
 function requireUpload({ pageserver, emptyRecords }: RescueInput, { lsn }: PageserverRescue): RescueStep | undefined {
   if (pageserver.kind !== 'Position' || pageserver.uploadedLsn >= lsn) return undefined;
@@ -274,18 +280,19 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     found === undefined ? rescue.compute : [refusedTerm, unseenTerm].includes(found) ? 'Foreign' : 'Found';
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
-  // Choose the term in which the running compute wrote. If the compute has left its term history on a replica (`hasCompute`), `guess` has
-  // that term. Otherwise fall back on `found`, the term in which the compute asks for votes. `found` is less reliable, because a
-  // walproposer that has restarted asks for votes in a new term, in which it has never been elected.
+  // Choose the term in which the running compute wrote its WAL. If the compute has left its term history on a replica (`hasCompute`), use
+  // the highest term that is known to have written (`guess`). If not, use the term in which the compute now asks for votes (`found`). That
+  // is only the second choice, because a walproposer that has restarted asks for votes in a new term, in which it has written nothing.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news: Writer = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
 }
 
 /**
- * Returns `found`, the term of a running compute, if outdated replicas may have elected that compute without the operator seeing it.
- * `lastSeen` is the highest term that the operator knows of. The rescue treats such a compute as foreign (as having started on outdated
- * replicas), because the compute's WAL could be checked only after the pageserver had already read it.
+ * Returns the term of a running compute (`found`) if outdated replicas may have elected that compute unnoticed; otherwise undefined. That
+ * is suspected if outdated replicas were able to hold an election, and `found` is higher than any term that the operator knows of
+ * (`lastSeen`). The rescue then assumes that the compute has another history. It cannot check the compute's WAL first, because the
+ * pageserver would have read that WAL before the check.
  */
 function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefined, lastSeen: Term) {
   return hadOutdatedVoters === true && found !== undefined && found > lastSeen ? found : undefined;
