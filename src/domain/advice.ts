@@ -9,7 +9,10 @@ export interface Advice {
   readonly text: string;
   /** The command that carries out the last sentence of `text`. */
   readonly action?: Action | undefined;
-  /** The words after the command. Set only if the command stands in the middle of the last sentence. May be empty. */
+  /**
+   * The end of the last sentence, if `action` stands inside that sentence, as in "Some rescues are blocked, and `<command>` says what
+   * blocks them". May be empty.
+   */
   readonly rest?: string | undefined;
   /** Whole sentences that follow the advice: alternatives, or how to keep the problem from recurring. */
   readonly note?: string | undefined;
@@ -29,8 +32,8 @@ export type Action = Verb | KubectlAction | OtherAction;
 
 type Verb =
   /**
-   * Restarts a safekeeper's pod. Recommend this command only if `blockersOf` finds no reason against the restart. `safekeeper` is an id, or
-   * the name of a pod.
+   * Restarts the pod of `safekeeper`, which is a safekeeper's id or a pod's name. Recommend this command only if the restart is allowed,
+   * that is, if `blockersOf` finds no reason against it.
    */
   | { readonly kind: 'Repair'; readonly safekeeper: number | string; readonly newDisk?: boolean }
   /** Restarts all safekeepers at once. Advise this only if `planRestartOfAll` allows that restart. */
@@ -305,8 +308,8 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
 }
 
 /**
- * Short forms of commands, for messages that cannot give a complete line to paste. That is the case if the operator does not know all
- * arguments, or if the message is about many timelines.
+ * Short forms of commands, by which a message mentions a command without giving a complete line to paste. A message uses them if the
+ * operator does not know all arguments, or if the message is about many timelines.
  */
 export const MENTIONS = {
   restoreMissing: 'restore --missing',

@@ -42,9 +42,11 @@ export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
   /**
-   * The latest commit time that the pageserver reports for the LSN just before a replica's last commit. Set only if `timeUs` comes from the
-   * pageserver, and is later than the time of that commit. Such a later time proves a different history only if `earlierUs` differs from
-   * `timeUs`. `compareMarks` explains why.
+   * A second commit time from the pageserver: the latest one in the WAL before a replica's last commit. Set only if `timeUs` comes from the
+   * pageserver, and is later than that commit of the replica.
+   *
+   * If `earlierUs` equals `timeUs`, the commit records may merely be out of time order. If the two differ, the pageserver has another
+   * history than the replica. `compareMarks` has an example.
    */
   readonly earlierUs?: bigint | undefined;
 }
@@ -53,9 +55,9 @@ export interface CommitTime {
 export type Mark = Fingerprint | CommitTime;
 
 /**
- * Whether some WAL belongs to a known history. `known` is a fingerprint or commit time of that history, and `read` are the fingerprints
- * or commit times of the WAL in question. All comparisons of WAL contents use this function, whether the WAL is on a replica, on an old
- * disk or in remote storage, or was sent by a compute.
+ * Whether some WAL belongs to a known history of the timeline. The WAL is compared by its fingerprints or commit times: `known` is taken
+ * from the known history, and `read` from the WAL that is being checked. Every comparison of WAL contents uses this function, whether the
+ * WAL is on a replica, on an old disk or in remote storage, or was sent by a compute.
  */
 export function continuityOf<Kind extends Mark>(known: Kind | undefined, read: readonly Kind[] = []): Continuity {
   if (known === undefined) return 'Unknown';
@@ -101,15 +103,16 @@ export interface SharedCommit {
   readonly askedLsn: Lsn;
   /**
    * The result of checking whether the pageserver has joined two histories, that is, has read one history up to some LSN and another after
-   * it. The check is made only if the replica has the pageserver's last commit, but there is reason to suspect the pageserver's earlier
-   * WAL.
+   * it. The check is made only if the last commits of the replica and the pageserver match, and yet the pageserver's earlier WAL may come
+   * from another history.
    */
   readonly join?: Join | undefined;
 }
 
 /**
- * Whether the pageserver has appended a replica's WAL to WAL of an old, different history (see history/joined.ts). If so, the two histories
- * diverge at `forkLsn`, and up to `lsn` the pageserver is proven to have only the old history.
+ * Whether the pageserver has *joined* two histories: it has read an old history first, and then appended a replica's WAL of a different
+ * history (see history/joined.ts). With `Joined`, `forkLsn` is where the two histories diverge. The pageserver's WAL up to `lsn` is proven
+ * to come from the old history alone.
  */
 export type Join =
   { readonly kind: 'OneHistory' | 'Unknown' } | { readonly kind: 'Joined'; readonly forkLsn: Lsn; readonly lsn: Lsn };

@@ -38,7 +38,10 @@ export interface ReplicaStatus extends LogPosition {
   readonly hasMetCompute?: boolean;
   /** Whether a pageserver, or any other client, streams WAL from this replica. */
   readonly isRead?: boolean;
-  /** Set if a rescue has given the replica a temporary membership configuration. `membership` does not show that configuration. */
+  /**
+   * Set if a rescue has given the replica a temporary membership configuration. The operator hides that configuration, so `membership` is
+   * empty.
+   */
   readonly hasBorrowedGeneration?: true;
   /** Set if a rescue has temporarily lowered the start LSN that the safekeeper reports. `timelineStartLsn` has the true start LSN. */
   readonly hasLoweredStart?: true;
@@ -68,7 +71,10 @@ export type Answer =
        * init containers when only a container restarts, so `restore` has not checked the disk.
        */
       readonly hasSkippedRestore?: true;
-      /** Set if the safekeeper's actual response was "deleted". It counts as "not found", because a rescue has excluded the safekeeper. */
+      /**
+       * Set if the safekeeper has actually responded "deleted", but only because a rescue has removed its replica. The timeline still
+       * exists, so the response counts as "not found".
+       */
       readonly isExcluded?: true;
     }
   /**
@@ -96,8 +102,8 @@ export interface Reading {
   readonly finishedMs: number;
   readonly answer: Answer;
   /**
-   * The status from the first read, if the replica was read twice in this round. Use this status to judge whether a peer lags behind this
-   * replica. The second read happened after the peers were read, so a peer could seem to lag merely because it was read earlier.
+   * The status from the first read, if the operator has read this replica a second time, after its peers. Use this status to judge whether
+   * a peer lags behind this replica. Compared with the second status, a peer could seem to lag merely because it was read earlier.
    */
   readonly firstStatus?: ReplicaStatus | undefined;
 }
@@ -105,7 +111,7 @@ export interface Reading {
 /** One round of reads, at most one for each safekeeper. */
 export type Observation = ReadonlyMap<SafekeeperId, Reading>;
 
-/** What the operator has stored about a replica since that replica was last lost. */
+/** The position of a replica as the operator stored it at an earlier read. When the replica is lost, at most its `commitLsn` is kept. */
 export interface RecordedReplica {
   readonly generation: Generation;
   readonly term: Term;
@@ -131,8 +137,8 @@ export type DiskEvidence =
       /** The files are there, but have wrong bytes. */
       readonly differs?: true;
       /**
-       * Set if remote storage has the segments that are bad on this member. The uploaded segments may be damaged too, because this member
-       * may have uploaded them.
+       * Whether the bad segments have also been uploaded to remote storage. If so, the uploads may be damaged too, because they may have
+       * come from this member.
        */
       readonly isUploaded?: boolean;
     }

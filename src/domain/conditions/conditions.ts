@@ -73,7 +73,10 @@ export interface OutcomeContext {
   readonly paused: string | undefined;
 }
 
-/** Content of Ready, Reconciling and Stalled, for a timeline or a cluster. A condition whose reason is undefined is False. */
+/**
+ * The reasons and the message for the conditions Ready, Reconciling and Stalled of a timeline or a cluster. If `reconciling` or `stalled`
+ * is undefined, that condition is False.
+ */
 export interface Verdict {
   readonly ready: { readonly status: Condition['status']; readonly reason: Reason };
   readonly reconciling: Reason | undefined;
@@ -163,7 +166,7 @@ export function messageOf(outcome: Outcome): string {
   return verdictOf(outcome).message;
 }
 
-/** The value of the column REDUNDANCY. `2/3` means that two of the three members are witnesses. */
+/** The value of the column REDUNDANCY. `2/3` means that two of the three members are reachable and have an intact replica. */
 export function redundancyOf({ members, replicas }: Pick<OutcomeContext, 'members' | 'replicas'>): string {
   const present = replicas.filter(isWitness).length;
   return members === undefined ? `${present}/?` : `${present}/${members.all.length}`;
@@ -171,7 +174,7 @@ export function redundancyOf({ members, replicas }: Pick<OutcomeContext, 'member
 
 /**
  * The value of the column REDUNDANCY after a reconcile that did not read the replicas. Normally the column keeps its earlier value. If the
- * outcome is a `Problem`, the number of witnesses becomes a question mark, as in `?/3`.
+ * reconcile found a `Problem`, such as an invalid spec, the number of intact replicas is shown as unknown: `2/3` becomes `?/3`.
  */
 export function redundancyWithoutReplicas({ kind }: Outcome, before: string | undefined): string | undefined {
   return kind === 'Problem' ? before?.replace(/^[^/]*/, '?') : before;

@@ -95,8 +95,8 @@ export const REASONS = {
 export type Reason = keyof typeof REASONS;
 
 /**
- * What a person can do about a timeline's problem. A remedy is set only if the reason in the timeline's status is not enough to tell what
- * to do.
+ * What a person can do about a timeline's problem. The reason in the timeline's status often implies what to do. A remedy is set only where
+ * the reason alone leaves that open.
  */
 export type Remedy =
   | 'BringBack'

@@ -42,8 +42,8 @@ export function findRepairs(
     allowed.some(({ verdict }) => verdict?.repair === id && verdict.rescue !== undefined);
   const bringsQuorum = (id: SafekeeperId) =>
     allowed.some(({ verdict }) => verdict?.repair === id && quorumOf(verdict) !== 'True');
-  // Restart a crashing safekeeper only if the settings of all its timelines allow a restart. All timelines count, because `restore` runs in
-  // the restart, and might replace any replica on that safekeeper.
+  // Restart a crashing safekeeper only if every timeline on it has settings that allow a restart. Every timeline has a say, because the new
+  // pod runs `restore`, which might replace any replica on that safekeeper.
   const isFree = (id: SafekeeperId) =>
     records.every((record) => !record.involves(id) || record.verdict?.allowsRestart === true);
   const wanted = new Set([
@@ -69,8 +69,8 @@ export function findRepairs(
   return new Map(
     [...spare, ...deadlocked].map((id) => {
       const own = allowed.filter(({ verdict }) => verdict?.repair === id);
-      // Only one reason is given as the restart's cause. Choose `ReplicaStuck` only if no timeline has another reason, because `restore`
-      // may find nothing to replace in a stuck replica.
+      // Several timelines may need this restart, but only one status reason is reported as its cause. Prefer any other reason to
+      // `ReplicaStuck`, because `restore` may find nothing to replace in a stuck replica.
       const causes = own.map(({ verdict }) => causeOf(verdict));
       const cause = isForRescue(id) ? 'Rescuing' : (causes.find((each) => each !== 'ReplicaStuck') ?? causes[0]);
       return [Number(id), { timelines: own.map(({ name }) => name.key), cause }];
@@ -86,9 +86,9 @@ export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
 }
 
 /**
- * Whether safekeeper `id` awaits a repair, and all other members are intact and keep up with the compute. The repair may then
- * go ahead even if the quorum needs `id`, as in a timeline with only two members. Waiting would not help, because the other
- * members cannot get any healthier.
+ * Whether safekeeper `id` awaits a repair, while all other members are intact and keep up with the compute. If so, the safekeeper may be
+ * restarted even if commits pause without it, as in a timeline with only two members. A better moment will not come, because the other
+ * members are healthy already.
  */
 function isOnlyBadMember(
   { verdict, isStale }: JudgedTimeline,
@@ -100,18 +100,20 @@ function isOnlyBadMember(
 }
 
 /**
- * Whether safekeeper `id` may be restarted for the timeline's own rescue, even though the quorum needs `id`. There are two such cases:
- * - The rescue has given up another member. That member will not return, so the quorum would never stop needing `id`.
- * - The restart creates a seed (a new replica without WAL). No commit can be lost, because a seed never replaces a replica that has
- *   usable WAL after the seed's LSN.
+ * Whether a timeline's rescue may restart safekeeper `id`, even though the same timeline has no quorum without that safekeeper. The restart
+ * is allowed in two cases:
+ * - The rescue has given up another member for good. Waiting is pointless, because that member will never return to stand in for `id`.
+ * - The restart creates a seed (a new replica without WAL). That loses no commit: a replica that has usable WAL after the seed's LSN is
+ *   never replaced by a seed.
  */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
 }
 
 /**
- * Whether safekeeper `id` has an intact replica or the best remaining one, and nobody has decided on a rescue yet. If the quorum is lost,
- * that safekeeper must not stop: the other replicas might all lack commits, and could still elect a compute.
+ * Whether safekeeper `id` has an intact replica, or the best one that is left, of a timeline for which nobody has decided on a rescue yet.
+ * If the timeline has lost its quorum, this safekeeper has to keep running. While it is down, the other replicas could elect a compute
+ * although they all lack commits.
  */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   return (
@@ -121,12 +123,13 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 }
 
 /**
- * Whether safekeeper `survivor` may be restarted for the rescue of timeline A, although it has an intact or the best remaining replica of
- * timeline B. `verdict` describes B. B needs a rescue too, but nobody has decided on one yet.
- * - If a person could begin B's rescue now, the restart is allowed unless a hollow or empty replica of B makes it unsafe. Such a replica
- *   might help to elect a compute while `survivor` is down. Or a compute might be committing on that replica and `survivor` now.
- * - If B's rescue cannot begin now, the restart is allowed only if it brings back A's quorum (`bringsQuorum`). A should not stay without a
- *   quorum while it waits for a decision about B that may never come.
+ * Decides between the needs of two timelines, A and B. The rescue of A needs a restart of safekeeper `survivor`. But that safekeeper also
+ * has an intact replica of B, or the best one that is left. B, which `verdict` describes, has lost its quorum and waits for a person to
+ * decide on a rescue. Returns whether the restart is allowed:
+ * - If B's rescue could begin now, the restart is allowed, unless B has a hollow or empty replica that makes it unsafe. That replica might
+ *   help to elect a compute while `survivor` is down, or a compute might be committing on that replica and `survivor` now.
+ * - If B's rescue cannot begin now, the decision about B may never come, and A should not wait for it without a quorum. So the restart is
+ *   allowed if it brings back A's quorum (`bringsQuorum`), and refused otherwise.
  */
 function maySurvivorStop(
   { verdict }: JudgedTimeline,
@@ -144,12 +147,12 @@ function maySurvivorStop(
 }
 
 /**
- * Whether safekeeper `id`, whose replica is hollow, may be restarted although the timeline has lost its quorum. Another member must have
- * an intact replica. The restart is then safe in two cases:
- * - No rescue has begun, and no other replica is hollow. Commits could be lost only if this replica voted in an election, and it cannot
- *   vote while its safekeeper is stopped.
- * - A rescue waits to replace the intact replica with a seed. At that stage the pageserver has already uploaded all WAL that the rescue
- *   keeps.
+ * Whether safekeeper `id` may be restarted in a timeline that has lost its quorum, if its replica is hollow (has lost WAL) and another
+ * member's replica is intact. The restart is safe in two cases:
+ * - No rescue has begun, and this is the only hollow replica. The only danger to commits is this replica's vote in an election, and a
+ *   stopped safekeeper does not vote.
+ * - A rescue is about to replace the intact replica with a seed (a new replica without WAL). By that stage the pageserver has uploaded all
+ *   WAL that the rescue keeps.
  */
 function isHollowBesideSurvivor(
   record: JudgedTimeline,
@@ -171,8 +174,8 @@ function isBeingCopied({ verdict }: JudgedTimeline): boolean {
 }
 
 /**
- * Whether a rescue is under way, and a compute could not commit without this safekeeper's seed. This needs a check of its own, because the
- * timeline is reported as having no quorum until the rescue has ended, even if a compute already commits on the seeds.
+ * Whether a compute may already be committing on the new replicas that a rescue has created (its seeds), and needs safekeeper `id` for a
+ * majority. The timeline's status does not show this: it reports a lost quorum until the rescue has ended.
  */
 function hasNeededSeed({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   if (verdict?.rescue !== 'Resuming') return false;
@@ -230,8 +233,9 @@ export function isSafeWithoutComputes(
 }
 
 /**
- * Whether the repair would replace a sealed replica. Such a repair is allowed even while the storm brake is on. The reason is that, with
- * the brake on, a timeline reports `ReplicaSealed` only in an urgent case: a single replica is left, and a running compute waits to commit.
+ * Whether the repair would replace a sealed replica. The storm brake, which holds back other repairs during a mass failure, lets this
+ * repair through, because it is urgent. While the brake is on, a timeline reports `ReplicaSealed` only if a single replica is left and a
+ * running compute waits to commit.
  */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;
@@ -264,7 +268,10 @@ export function badReplicas(records: Iterable<JudgedTimeline>, id: SafekeeperId)
   return names;
 }
 
-/** The repairs that may lose commits, and that a person has allowed the next `restore` of this safekeeper to make. */
+/**
+ * The repairs that `restore` may make at the next start of safekeeper `id` although they may lose commits, because a person has accepted
+ * the loss.
+ */
 export function acceptedLosses(records: Iterable<JudgedTimeline>, id: SafekeeperId): AcceptedRepair[] {
   const all = [...records];
   const isInGroup = findRestartGroup(all).includes(id);

@@ -17,9 +17,9 @@ export function findRestartGroup(records: readonly JudgedTimeline[]): Safekeeper
  * Whether the timeline is known to lose nothing while all safekeepers of `group` are down. Two conditions must hold: the timeline is sealed
  * on each of its members in `group`, and the members without a seal are too few to commit.
  *
- * The replicas in `group` must be sealed, and not bad in some other way, or the restarted pods would wait for each other. The reason is
- * that `restore` creates a seed only after its peers have answered. A peer that is itself still in `restore` answers "not found" for a
- * sealed timeline, but gives no answer for a timeline of which it has a replica.
+ * A replica that is bad but not sealed does not qualify, because the restarted pods would wait for each other. Each pod's `restore` needs
+ * its peers' answers before it creates the rescue's new replica. A peer that is itself still in `restore` answers for a sealed timeline
+ * ("not found"), but not for a timeline of which it has a replica.
  */
 function isUnaffected(record: JudgedTimeline, group: readonly SafekeeperId[]): boolean {
   const { verdict, isStale } = record;

@@ -38,26 +38,27 @@ export interface TimelineVerdict {
   /** Whether the pageserver has joined two histories of WAL, and may still have the corrupt data. */
   readonly hasJoinedData?: boolean | undefined;
   /**
-   * Whether the timeline has a problem of its own. Unreachable safekeepers do not count, because the cluster reports
-   * those.
+   * Whether the timeline has a problem that is worth reporting for this timeline alone. An unreachable safekeeper is no such problem,
+   * because the cluster's status reports it.
    */
   readonly isRemarkable: boolean;
   /** Whether the timeline has to be read again before its next periodic check. */
   readonly needsAttention: boolean;
-  /** Witnesses that the compute does not stream to, or that have not caught up. */
+  /** Members whose replica is intact, but gets no WAL from the compute or has not caught up with the compute. */
   readonly detached?: Ids | undefined;
   /** The member whose replica would be repaired by a restart of its pod. */
   readonly repair?: SafekeeperId | undefined;
   /**
-   * The member whose replica `restore` should replace at its next start. Unlike `repair`, this field is set even while too few witnesses
-   * respond.
+   * The member whose replica `restore` should replace at its next start. Unlike `repair`, this field is set even while too few intact
+   * replicas are reachable to make a copy.
    */
   readonly bad?: SafekeeperId | undefined;
   /** Set if a person has accepted that the repair may lose commits: the id of that decision, which is passed on to `restore`. */
   readonly acceptedLoss?: string | undefined;
   /**
-   * The id of a person's decision to accept lost commits, while that decision is being carried out. The id stays set even while the member
-   * to be repaired is unreachable. The pod's roster must not pass any other decision for this timeline to `restore`.
+   * The id of a person's decision to accept lost commits of this timeline. Set for as long as the decision is being carried out, even while
+   * the member to be repaired is unreachable. This is the only decision that the operator may pass to `restore` for this timeline, in the
+   * pod's roster annotation.
    */
   readonly decisionInForce?: string | undefined;
   /**
@@ -65,10 +66,16 @@ export interface TimelineVerdict {
    * replica from a peer.
    */
   readonly seed?: Seed | undefined;
-  /** The members on which the rescue has yet to create a seed. Set only if the order of these members does not matter. */
+  /**
+   * The members on which the rescue has yet to create a seed (a new replica without WAL). Set only if these seeds may be created in any
+   * order.
+   */
   readonly seedsOn?: Ids | undefined;
   readonly lostBranches?: LostBranches | undefined;
-  /** The id of a rescue of this timeline's ancestor. Set only if that rescue has given up the WAL at this timeline's branch point. */
+  /**
+   * Set if this timeline is a branch, and a rescue of its ancestor has given up the WAL at the branch point. The value is the id of that
+   * rescue.
+   */
   readonly lostWith?: string | undefined;
   /**
    * The stage of the timeline's rescue, if one is under way.
@@ -79,8 +86,8 @@ export interface TimelineVerdict {
   /** Whether the command `rescue` could begin a rescue now. */
   readonly isRescuable?: boolean | undefined;
   /**
-   * The members that have the WAL which a rescue would keep. If a rescue would keep no replica's WAL, these are the most advanced members.
-   * In both cases their replicas may be hollow.
+   * The members with the best replicas that are left, even if these replicas are hollow (have lost WAL). The best replicas are those whose
+   * WAL a rescue would keep. If a rescue would keep none, they are the most advanced ones.
    */
   readonly survivors?: readonly number[] | undefined;
   /** The members that a rescue has given up. */
@@ -93,8 +100,8 @@ export interface TimelineVerdict {
 }
 
 /**
- * The members that commits can count on: witnesses that keep up with the compute. Every decision to stop a
- * safekeeper is based on this list.
+ * The members that can acknowledge new commits: they are reachable, have an intact replica, and keep up with the compute. Every decision to
+ * stop a safekeeper is based on this list.
  */
 export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids {
   return witnesses.filter((id) => !detached.includes(id));

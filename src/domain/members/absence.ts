@@ -91,9 +91,9 @@ export interface Whereabouts {
 }
 
 /**
- * Whether the operator may forget the timeline. That is allowed only if no safekeeper has the timeline, and one of these holds:
+ * Whether the operator may stop tracking a timeline that no safekeeper has. It may in two cases:
  * - The timeline was deleted.
- * - The timeline has no SafekeeperTimeline, and was never on any of the current safekeepers.
+ * - The timeline was never on any of the current safekeepers, and has no SafekeeperTimeline object.
  * A timeline that is missing for any other reason raises an alarm.
  */
 export function mayForget({ plan, replicas }: Planned, past: Past, where: Whereabouts): boolean {
@@ -111,9 +111,9 @@ export function mayForget({ plan, replicas }: Planned, past: Past, where: Wherea
 export interface DeletionQuery {
   readonly lacking: readonly SafekeeperId[];
   /**
-   * A safekeeper that still has the timeline, if there is one. In that case the operator asks the storage controller explicitly whether the
-   * timeline was deleted. It is not enough that the controller's list lacks the timeline, because the controller lists only the timelines
-   * that it manages.
+   * A safekeeper that still has the timeline, if there is one. While a replica is left, the operator asks the storage controller explicitly
+   * whether the timeline was deleted. A timeline's absence from the controller's list would not prove a deletion, because the controller
+   * lists only the timelines that it manages.
    */
   readonly holder: SafekeeperId | undefined;
   /** Use only responses that the storage controller gave after this time. */

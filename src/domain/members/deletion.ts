@@ -51,9 +51,9 @@ export function planDeletion(
 /**
  * Corrects the responses "deleted" and "not found", using what the operator has seen before.
  * - "Not found" becomes "deleted" if the same safekeeper has responded "deleted" earlier. A safekeeper forgets deletions when it restarts.
- * - "Deleted" becomes "not found" if the safekeeper was excluded from the timeline and has been added again. The operator may then try to
- *   copy the timeline to that safekeeper. That is harmless even if the timeline was really deleted, because the safekeeper's tombstone
- *   makes it refuse the copy.
+ * - "Deleted" becomes "not found" if the safekeeper was once removed from the timeline's members, and is a member again. Its response stems
+ *   from that removal. The operator may then try to copy the timeline to the safekeeper. If the timeline was really deleted, the attempt
+ *   does no harm, because the safekeeper remembers the deletion and refuses the copy.
  */
 export function withTombstones(
   observation: Observation,
@@ -75,14 +75,14 @@ export function withTombstones(
   // While no replica responds, take the members from the last known configuration.
   const isConfiguredOn = (id: SafekeeperId) =>
     newest.generation > 0 ? isMember(newest, id) : isConfigured === true && members.includes(id);
-  // A member may respond "deleted" merely because an earlier migration excluded that member. Assume so only if no other member responds
-  // "deleted". Never assume so at the first read of a timeline, because the earlier members are unknown then.
+  // A member's response "deleted" may be left over from a migration that once removed this member from the timeline. Consider that
+  // explanation only if exactly one member responds "deleted", and the operator knows the members from an earlier read.
   const mayBeOld =
     members.length > 0 &&
     readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isConfiguredOn(id)).length === 1;
-  // A safekeeper can have been excluded only if the members have ever changed, that is, if the generation is above 1. Check the baseline's
-  // generation too, because the replicas may have been rolled back to an older generation. A rescue resets the baseline's generation, so
-  // after a rescue assume that the members have changed.
+  // Find out whether the timeline's members have ever changed, because only then can a safekeeper have been removed from the timeline. A
+  // membership generation above 1 shows a change. Look at the generation that the operator has stored (`baseline`) too, because the
+  // replicas may have been rolled back to an older one. A rescue resets the stored generation, so after a rescue assume a change.
   const hasChanged = Math.max(newest.generation, baseline?.generation ?? 0) > 1 || baseline?.rescue !== undefined;
   const isAddedAgain = (id: SafekeeperId) =>
     hasChanged && newest.newMembers === null && isConfiguredOn(id) && mayBeOld && !holders.includes(id);

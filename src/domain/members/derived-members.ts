@@ -45,8 +45,9 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
 }
 
 /**
- * Looks for evidence that `spec.members` is out of date: a safekeeper outside that list is, or may be, in use for the timeline. A replica
- * that was merely left over when the timeline moved is no evidence, because a leftover replica has no WAL that the members lack.
+ * Looks for evidence that `spec.members` is out of date, because a compute uses, or may use, a safekeeper that the list omits. A replica on
+ * an omitted safekeeper is not evidence by itself. It may be left over from a move of the timeline, and then has no WAL that the members
+ * lack.
  */
 function contradiction(
   declared: readonly SafekeeperId[],
@@ -87,13 +88,12 @@ function contradiction(
 }
 
 /**
- * Derives the members from a compute's connections. A running compute connects to all members, and creates the timeline again on any member
- * that has lost it, so no member responds "not found". Therefore, if three safekeepers have a compute, and every other safekeeper responds
- * "not found", those three are the members.
+ * Derives the members from a compute's connections. If a compute is connected to three safekeepers, and all others respond "not found",
+ * those three are the members. No other safekeeper can be a member that has lost its replica, because a running compute would have created
+ * that replica again.
  *
- * That reasoning fails if the compute's machine has died. The safekeepers then still list the compute's connections, but the compute
- * creates no replica. The timeline could then have five members, two of which have lost their replicas. So the result is undefined if five
- * or more safekeepers are known to have had the timeline.
+ * The exception is a compute whose machine has died: safekeepers still list its connections, but it creates no replica. The three could
+ * then be what is left of five members. So the result is undefined if five or more safekeepers are known to have had the timeline.
  */
 function fromCompute(
   observation: Observation,
@@ -154,8 +154,8 @@ function fromCluster(
       const departed = listedBy.find((id) => !cluster.includes(id));
       if (departed === undefined) return { kind: 'Members', members };
       // If a member has been removed from the SafekeeperCluster, treat the members as unknown, because computes may still use the removed
-      // member. That holds even if another safekeeper has got a copy of the timeline, by hand or from `restore`. Such a copy does not prove
-      // that the computes have switched to the other safekeeper.
+      // member. Say that safekeeper 3 was removed, and safekeeper 4 has got a copy of the timeline, by hand or from `restore`. That copy
+      // does not prove that the computes have switched from 3 to 4.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
         const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If the computes' setting neon.safekeepers now names ${formatIds(cluster)}, confirm the new members: start a compute, or set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;

@@ -25,8 +25,8 @@ export function knownMembers(
   memberSets: readonly Ids[],
   everybody: Ids | undefined,
 ): Ids | undefined {
-  // To pick one of `memberSets`, the peers' lists of timelines are enough, so `isReported` is not checked here. A peer whose disk is being
-  // refilled lists its timelines, but does not report their positions and computes.
+  // `isReported` (every peer has also reported its WAL positions and computes) is not required yet. A peer whose disk is being refilled
+  // reports only which timelines it has, and that is enough to pick one of the known `memberSets`.
   if (hasGeneration !== false) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;

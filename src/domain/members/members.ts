@@ -13,8 +13,8 @@ export interface MemberSources {
   /** All safekeepers of the cluster; undefined while some of them are unknown. */
   readonly cluster: readonly SafekeeperId[] | undefined;
   /**
-   * The members as they were known when a replica last responded. This list is used only while no replica responds. An outdated list does
-   * no harm then, because there is no replica to copy.
+   * The members as they were known when a replica last responded. This list is a fallback for the time in which no replica responds. It may
+   * be outdated, but cannot lead to a wrong copy, because there is nothing to copy from during that time.
    */
   readonly lastKnown?: readonly SafekeeperId[];
   /**
@@ -22,7 +22,10 @@ export interface MemberSources {
    * taken from `lastKnown`, even though replicas respond.
    */
   readonly isReseeded?: boolean;
-  /** The members as the storage controller stores them, if a rescue has asked for them. They are used only while `isReseeded` is set. */
+  /**
+   * The members as the storage controller stores them, if a rescue has asked for them. They are used only while the rescue replaces all
+   * replicas (`isReseeded`).
+   */
   readonly placement?: Placement | undefined;
   /** Whether `spec.replace` says that the safekeeper is gone for good. A rescue does not wait for such a former member. */
   readonly isReplaced?: (id: SafekeeperId) => boolean;
@@ -31,7 +34,10 @@ export interface MemberSources {
    * replica.
    */
   readonly lastWhole?: readonly SafekeeperId[];
-  /** Safekeepers that list the timeline now, or have had a replica at any time since the timeline last had all its replicas. */
+  /**
+   * Safekeepers that list the timeline now, plus those that have had a replica at some point since the last time that no replica was
+   * missing.
+   */
   readonly listedBy?: readonly SafekeeperId[];
   /** Safekeepers that have not listed their timelines yet. Any of them might have this timeline. */
   readonly unlisted?: readonly SafekeeperId[];
@@ -57,8 +63,8 @@ export interface Members {
   /** The membership configuration, which is sent with a pull. Its generation is 0 if the timeline has none. */
   readonly membership: Membership;
   /**
-   * New members of a joint configuration that still respond "deleted", because they were once excluded from the
-   * timeline. They have neither acknowledged WAL nor voted since.
+   * Safekeepers that a running migration is adding, and that still respond "deleted" because they were once removed from this timeline.
+   * Since that removal they have neither acknowledged WAL nor voted.
    */
   readonly unseeded?: readonly SafekeeperId[];
   /**
@@ -67,8 +73,8 @@ export interface Members {
    */
   readonly former?: readonly SafekeeperId[];
   /**
-   * The successors of members that are named in `spec.replace` but are still running. While such a member does not respond, its successor
-   * counts as a member.
+   * The safekeepers that `spec.replace` names to take the place of members that are still running. Say that 4 is to replace 3. This list
+   * then has 4, and 4 counts as a member whenever 3 does not respond.
    */
   readonly successors?: readonly SafekeeperId[];
 }

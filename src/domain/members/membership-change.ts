@@ -31,9 +31,9 @@ export function missedMembership(
 }
 
 /**
- * Members that have an older configuration than the newest. Hollow replicas are left out, so that they are not sent the newest
- * configuration. A compute that is not configured with generations creates a lost replica again, empty and with generation 0. With the
- * newest configuration, that empty replica could vote.
+ * The members that have missed the newest membership configuration. Hollow replicas (those that have lost WAL) are left out on purpose,
+ * because sending them the configuration would let them vote. An example is a lost replica that a compute has created again, empty and with
+ * generation 0. Computes do that unless they are configured with generations.
  */
 export function outdatedMembers(
   observation: Observation,
@@ -56,9 +56,10 @@ export function outdatedMembers(
  * those members, but only in the mode `Automatic`. A configuration is valid even if only one member has it, because the storage controller
  * stores each configuration before telling any safekeeper.
  *
- * Sending the configuration matters in two cases. First, the members that received a final configuration may lose their disks. No commit
- * then succeeds until the remaining members have that configuration too. Second, the storage controller continues an interrupted migration
- * only when all members have the joint configuration.
+ * A missed configuration can block the timeline in two ways:
+ * - If the members that have a migration's final configuration lose their disks, no commit succeeds until the other members have it too.
+ * - The storage controller continues an interrupted migration only when all members have the joint configuration, which names the old and
+ *   the new members.
  */
 export function dueDelivery(
   input: PlanInput,

@@ -34,9 +34,9 @@ export interface Migration {
    */
   readonly empty: readonly SafekeeperId[];
   /**
-   * Safekeepers that this change removes from the timeline. They should be reachable during the change. If one is unreachable, the storage
-   * controller later tells that safekeeper to delete the timeline. The safekeeper then also deletes the timeline's WAL in remote storage,
-   * which the members still need.
+   * Safekeepers that this change removes from the timeline. They should be reachable during the change, or WAL may be lost. The storage
+   * controller later sends an unreachable one a request to delete the timeline. On that request the safekeeper also deletes the timeline's
+   * WAL in remote storage, which the members still need.
    */
   readonly givenUpBy: readonly SafekeeperId[];
   /** The safekeepers that this change removes from the timeline (`givenUpBy`), and that do not respond now but may return. */
@@ -53,13 +53,12 @@ export interface MigrationInput {
   /** Whether a safekeeper may be replaced now. */
   readonly mayLeave: (id: SafekeeperId) => boolean;
   /**
-   * Whether a new member is known to have lost no WAL. That is true if the member has an intact replica. It is also true if the member
-   * still responds "deleted" from an earlier exclusion, because the member has then not received the timeline yet.
+   * Whether a new member is known to have lost no WAL. That is known in two cases:
+   * - The member has an intact replica.
+   * - The member has not received the timeline yet: it still responds "deleted", because it was once removed from this timeline.
    */
   readonly isUntouched: (id: SafekeeperId) => boolean;
-  /**
-   * Whether the new set of members has too few witnesses for a recovery to restore a lost replica in that set.
-   */
+  /** Whether a migration blocks the recovery of a lost replica, because too few of the new members are reachable and intact. */
   readonly isStuck: boolean;
   /** Whether a safekeeper may be removed from the timeline: it responds, or is gone for good. */
   readonly mayRemoveMember: (id: SafekeeperId) => boolean;
@@ -98,9 +97,9 @@ export function planMigration(input: MigrationInput): Migration | undefined {
       if (empty.length > 0 && input.isStuck) return change('Abort', leaving, current, [...added, ...removed]);
       return { ...change('Migrate', leaving, next, removed), empty };
     }
-    // The spec no longer asks for this migration, so abort it if the operator began it. The storage controller may already have stored the
-    // migration's final configuration, without telling any safekeeper. In that case the request to abort makes the controller finish the
-    // migration instead.
+    // The spec no longer asks for this migration, so abort it if the operator began it. It may be too late for that: the storage controller
+    // may have stored the migration's result without telling any safekeeper yet. The controller then answers the request to abort by
+    // finishing the migration.
     return begun.includes(leaving) ? change('Abort', leaving, current, [...added, ...removed]) : undefined;
   }
   const moved = input.isConfirmed ? [] : begun.filter((id) => !current.includes(id));
@@ -112,16 +111,16 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     const target = current.map((id) => (id === leaving ? successor : id));
     return change('Migrate', leaving, target, [leaving]);
   }
-  // Abort a migration that was requested earlier, but that the spec no longer asks for. No replica shows that migration, but the storage
-  // controller may have begun it without telling any safekeeper.
+  // If the operator has requested a migration that the spec no longer asks for, abort it, even though no replica shows a migration. The
+  // storage controller may have begun the migration without telling any safekeeper.
   const unwanted = input.isConfirmed ? undefined : begun.find((id) => !replacements.has(id));
   return unwanted === undefined ? undefined : change('Abort', unwanted, current, []);
 }
 
 /**
- * The new members whose WAL has to grow before a migration can finish. The storage controller waits until a majority of the new members is
- * as advanced as the best replica. The result lists the lagging new members if no such majority exists. It is empty while a compute is
- * connected, because the compute sends the missing WAL to the new members.
+ * The new members that hold up a migration because they lack WAL. The storage controller finishes a migration only when a majority of the
+ * new members has caught up with the most advanced replica. The result is empty once a majority has caught up. It is also empty while a
+ * compute is connected, because the compute sends the missing WAL.
  */
 export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
   const witnesses = replicas.filter(isWitness);

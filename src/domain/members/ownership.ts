@@ -70,8 +70,8 @@ export function isElsewhere(answer: OwnershipEvidence | 'NotConfigured', id: Saf
 
 /**
  * Whether a migration has moved the timeline away from safekeeper `id`, so that its replica is a leftover ("Old disks" in
- * docs/internals/recovery.md). `own` is the generation of that replica. If `own` is unknown, true means only that the timeline may have
- * moved.
+ * docs/internals/recovery.md). That is the case if the `newest` membership configuration omits the safekeeper, and has a higher generation
+ * than the replica (`own`). If `own` is unknown, true means only that the timeline may have moved.
  */
 export function hasDeparted(own: Generation | undefined, newest: Placement, id: SafekeeperId): boolean {
   return newest.generation > (own ?? INVALID_GENERATION) && !safekeepersOf(newest).includes(id);

@@ -40,9 +40,9 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 }
 
 /**
- * The members according to the storage controller, for a rescue that creates all replicas anew. This list is needed if the controller has a
- * newer membership configuration than any replica. In that case the remaining replicas and the operator may have missed a migration.
- * Returns undefined while a former member may still have a replica (see {@link findFormerHolder}).
+ * The members according to the storage controller, for a rescue that creates all replicas anew. The result is set only if the controller
+ * has a newer membership configuration than any replica, because the replicas and the operator may then have missed a migration. It is
+ * undefined while a former member may still have a replica (see {@link findFormerHolder}).
  */
 function placedMembers(
   observation: Observation,

@@ -31,8 +31,9 @@ export interface Replaced<Some extends Sources> {
 }
 
 /**
- * Returns a message if a successor has become a member of the timeline, and its entry in `spec.replace` was later changed or removed. That
- * successor has to stay a member. Otherwise two computes with different lists of safekeepers could both commit.
+ * Detects that an entry of `spec.replace` was changed or removed after it took effect, and returns an error message. Say that safekeeper 4
+ * has taken the place of safekeeper 3, and the entry is then removed. Safekeeper 4 has to stay a member. If 3 took its place back, two
+ * computes with different lists of safekeepers could both commit.
  */
 export function findTakenPlace(
   observation: Observation,
@@ -76,8 +77,9 @@ export function replaceMembers<Some extends Sources>(
   if (former.length === 0) return { observation, sources, former };
   for (const id of former) {
     const successor = replacements.get(id) ?? id;
-    // Skip the following checks if `known` has fallen back to the list of all safekeepers in the cluster. That list includes every
-    // successor, so every successor would seem to be a member already.
+    // The checks below detect a successor that is a member already, or that is to replace two members. Skip them if the timeline's own
+    // members are unknown, so that `known` lists all safekeepers of the cluster. Every successor is in that list, and would wrongly look
+    // like a member.
     if (known === cluster || !known.includes(id)) continue;
     const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
     if (twin !== undefined) {

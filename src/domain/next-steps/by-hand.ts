@@ -31,8 +31,8 @@ interface Causes {
   ChangeMissed: { readonly knownBy: Ids };
   /**
    * The storage controller has changed the members, but no safekeeper has the new configuration. `finished` is set if the controller
-   * regards the migration as complete. The controller never repeats a complete migration, even if the safekeepers' disks were rolled back
-   * to before that migration.
+   * regards the migration as complete, as when the safekeepers' disks were rolled back to before the migration. Requesting the migration
+   * again does not help then, because the controller never repeats a complete migration.
    */
   ChangeUnknown: {
     readonly target: Ids;
@@ -51,7 +51,10 @@ interface Causes {
     readonly keep: { readonly key: string; readonly value: string };
     readonly doubt: BranchDoubt;
   };
-  /** A branch begins in WAL that the pageserver lacks, and that no replica knows to be committed. */
+  /**
+   * The pageserver lacks the WAL up to a branch point. The replicas have that WAL, but do not send it, because they have forgotten that it
+   * is committed.
+   */
   CommitForgotten: object;
   /** The replicas were created anew at some LSN, and part of the WAL before that LSN exists only in the pageserver's memory. */
   NotUploaded: object;
@@ -72,11 +75,11 @@ const NOTES_ON_ORIGIN = {
 const FINISH = 'Finish or repeat the membership change';
 
 /**
- * Why it is unclear whether a branch begins in WAL that its ancestor has lost.
+ * A branch is in doubt if it may depend on WAL that its ancestor (the parent timeline) has lost. This type says what causes the doubt:
  * - `UnseenAncestor`: no safekeeper has the ancestor.
- * - `Compute`: nothing proves that the ancestor's compute has sent the lost WAL again.
- * - `Shards`: the ancestor is retired, and its shards may have different histories.
- * - `Fork`: the ancestor has had two histories.
+ * - `Compute`: the ancestor's compute may have sent the lost WAL again, but nothing proves that it has.
+ * - `Shards`: the ancestor was given up, and its pageserver shards may have read different histories of WAL.
+ * - `Fork`: the ancestor has had two different histories of WAL.
  */
 export type BranchDoubt = 'UnseenAncestor' | 'Compute' | 'Shards' | 'Fork';
 
@@ -170,8 +173,9 @@ export function workFor(cause: HandCause): Advice {
 }
 
 /**
- * Returns the advice `text`. If a compute streams to other members but is not connected to this replica, the advice first asks the
- * person to check `neon.safekeepers`. That check costs nothing, and no restart helps a safekeeper that is missing from that setting.
+ * Returns the advice `text`, in one case with an extra step in front. If a compute streams to other members but is not connected to this
+ * safekeeper, the person should first check that the compute's `neon.safekeepers` lists the safekeeper. The check costs nothing, and a
+ * restart is useless if the safekeeper is not listed.
  */
 export function afterComputeList(cause: HandCause | undefined, text: string): string {
   if (cause?.kind !== 'Stuck' && cause?.kind !== 'BadReplica') return text;

@@ -50,8 +50,8 @@ interface Causes {
   RescueUnderWay: object;
   DisksLost: { readonly isRescuable: boolean };
   /**
-   * Every timeline that awaits a decision about its lost quorum has commits of two different histories. No disk is missing, so the advice
-   * to bring a disk back would not help.
+   * The timelines that wait for a decision on a rescue all have the same problem: two different histories of WAL were committed. No disk is
+   * missing, so the usual advice to bring a disk back would not help.
    */
   TwoHistories: { readonly isRescuable: boolean };
   /** Why a rescue cannot begin. */
@@ -72,8 +72,10 @@ interface Causes {
    */
   RescuesBlocked: object;
   /**
-   * `mayAwaitComputes` adds the advice to stop the computes. It is set if `spec.recovery.fencing` is `Never`, so that `restore` may be
-   * waiting for computes to disconnect. It also requires that every timeline has a quorum, because only then is it safe to stop a compute.
+   * `restore` keeps the safekeepers in `ids` from starting. `mayAwaitComputes` adds the advice to stop the computes, and is set if both of
+   * these hold:
+   * - `spec.recovery.fencing` is `Never`, so `restore` may be waiting for computes to disconnect.
+   * - Every timeline has a quorum, so it is safe to stop a compute.
    */
   RestoreWaits: {
     readonly ids: readonly number[];
@@ -105,7 +107,10 @@ interface Causes {
 
 export type CauseKind = keyof Causes;
 
-/** `about` is any value by which the caller identifies the timelines that the cause concerns. It is copied into the cause's steps. */
+/**
+ * One cause of a cluster's problem. `about` is a label of the caller's choice for the affected timelines. Each step of advice for this
+ * cause carries the same label.
+ */
 export type Cause<About = never> = {
   [Kind in CauseKind]: { readonly kind: Kind; readonly about?: About | undefined } & Causes[Kind];
 }[CauseKind];
@@ -128,8 +133,8 @@ export interface NextSteps<About> {
 type Row<Kind extends CauseKind> = (cause: Causes[Kind], all: readonly Cause<unknown>[]) => Quoting<Way>[];
 
 /**
- * The advice when `spec.recovery.fencing: Never` keeps `restore` waiting. It does not suggest changing that setting, because a running
- * `restore` has got the setting as an argument, and would not see the change.
+ * The advice when `restore` waits for computes to disconnect, because `spec.recovery.fencing` is `Never`. Changing the setting is not
+ * suggested: `restore` gets it as an argument when it starts, and would not see the change.
  */
 const STOP_COMPUTES: Advice = {
   text:
@@ -176,7 +181,8 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       action: { kind: 'ListRefusals' },
     },
   ],
-  // This step comes before the steps that bring disks back, because a person has already decided to go on without the lost disks.
+  // The advice for a stalled rescue comes before the advice to bring disks back. By starting the rescue, a person has already decided to go
+  // on without the lost disks.
   RescueStalled: quote,
   NodeDown: ({ outage }, all) =>
     waysOutOf(
@@ -289,7 +295,8 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
       text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. A compute needs that setting as soon as the successor has a copy of the compute's timeline. A compute is counted here until it connects with the new setting`,
     },
   ],
-  // Give no step for the notice if a `ClusterStalled` cause has the same reason, because the advice would appear twice.
+  // A problem can be reported twice, as a `Notice` and as `ClusterStalled` with the same reason. Show its advice only once, for
+  // `ClusterStalled`.
   Notice: (cause, all) =>
     all.some((each) => each.kind === 'ClusterStalled' && each.reason === cause.reason) ? [] : quote(cause),
   Unprotected: () => [{ text: 'See what keeps the cluster from being protected', action: { kind: 'Check' } }],

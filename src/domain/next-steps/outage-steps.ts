@@ -55,8 +55,9 @@ export function outlookOf({ fact, remedy, signOfLife, newDiskAt }: NodeOutage): 
 }
 
 /**
- * The steps for an outage: first the step that keeps the volume, and then an alternative, if there is one. The outages in `all` whose nodes
- * are down share one step, which advises bringing all those nodes back. That step is returned only for the first of these outages.
+ * The advice for one outage: first a step that keeps the safekeeper's volume, and then an alternative, if there is one. If the nodes of
+ * several outages in `all` are down, the first of these outages gets a single step, "bring the nodes back", which covers them all. The
+ * others get only their alternatives.
  */
 export function waysOutOf(outage: NodeOutage, all: readonly NodeOutage[] = [outage]): Way[] {
   if (outlookOf(outage) !== undefined) return [];

@@ -37,8 +37,9 @@ interface Causes {
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
   WalBehindGap: NewBranch;
   /**
-   * A compute writes to a damaged replica. Until the compute stops, the pageserver is always behind that replica. So the operator cannot
-   * tell whether the damage has stopped the pageserver, or the pageserver merely lags.
+   * A compute writes to a damaged replica, and has to be stopped before the operator can plan the rescue. While the compute writes, the
+   * pageserver is always behind the replica. So the operator cannot tell whether the pageserver is stuck at the damaged WAL, or merely
+   * lags.
    */
   ComputeOnDamaged: { readonly timelineId: TimelineId };
   ShardsDiffer: NewBranch;
@@ -50,8 +51,8 @@ interface Causes {
    */
   NoPreviousRecord: NewBranch & { readonly timelineId: TimelineId; readonly failure?: string | undefined };
   /**
-   * The pageserver has its last WAL records only in memory, and the seeds begin after those records. The records change no data, so the
-   * pageserver does not upload them.
+   * The pageserver's last WAL records exist only in its memory: the rescue's new replicas begin after these records. The pageserver does
+   * not upload the records, because they change no data.
    */
   NothingToUpload: { readonly timelineId: TimelineId };
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
@@ -60,8 +61,8 @@ interface Causes {
   /** `fencing: Never` forbids the copy to safekeeper `id` while a compute is connected. */
   FenceForbidden: { readonly id: SafekeeperId };
   /**
-   * A person has to remove the seal on safekeeper `id`. `waitingCompute` is the timeline's id. It is set only if a waiting compute has
-   * to be stopped before the seal is removed.
+   * A person has to remove the seal on safekeeper `id`. If a compute that is trying to connect has to be stopped first, `waitingCompute` is
+   * the id of its timeline.
    */
   SealInTheWay: {
     readonly id: SafekeeperId;
@@ -78,8 +79,8 @@ interface Causes {
     readonly mayInjectRestore: boolean;
   };
   /**
-   * The rescue is being abandoned, but has left a tombstone on safekeeper `id`. If a person has cancelled the rescue, `goOn` is
-   * the annotation that resumes it.
+   * The rescue is being abandoned after it has removed the replica of safekeeper `id`. That safekeeper refuses to create the timeline again
+   * until it restarts. If a person has cancelled the rescue, `goOn` is the annotation that resumes it.
    */
   Tombstone: { readonly id: SafekeeperId; readonly restart: PodRestart | undefined; readonly goOn: Order | undefined };
   /**
@@ -208,9 +209,11 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: setRecovery('Cluster', 'fencing', 'Always'),
   }),
   SealInTheWay: ({ id, lift, waitingCompute, pods }) => {
-    // Once the seal is lifted, a waiting compute creates an empty replica, which the rescue then has to remove. Before release-9129 of
-    // Neon, that takes a restart of the pod, in which `restore` would seal all timelines again. The advice offers two ways to avoid the
-    // restart. Upgrading Neon loses nothing. Stopping the compute gives up the WAL that only the compute has.
+    // Once the seal is lifted, a waiting compute creates an empty replica, which the rescue then has to remove. On Neon before
+    // release-9129, the removal takes a restart of the pod, in which `restore` would seal all timelines again. So the advice offers two
+    // ways to avoid that restart:
+    // - Upgrade Neon, which loses nothing.
+    // - Stop the compute, which gives up the WAL that only the compute has.
     const first =
       waitingCompute === undefined
         ? ''

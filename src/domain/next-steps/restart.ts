@@ -33,10 +33,10 @@ export interface PodRestart extends PodStop {
    */
   readonly deadlock?: Deadlock | undefined;
   /**
-   * Set if a person may stop the safekeeper's container for a moment, without deleting the pod. This is offered only if deleting the pod
-   * has long been refused for one of two reasons:
-   * - The deletion would delete the pod's data.
-   * - Repairs wait for each other, and the operator never restarts pods of this kind (see {@link isUnmanaged}).
+   * Set if a person may repair the replica by stopping only the safekeeper's container, and keeping the pod. This is offered once a restart
+   * of the whole pod has been refused for a long time, for one of two reasons:
+   * - The pod's data would be deleted with the pod.
+   * - The repairs of several pods wait for each other, and `repair --all` cannot restart the pods together (see {@link isUnmanaged}).
    * With `WithoutComputes`, the person must first stop the computes of all timelines that lack a replica.
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
@@ -53,8 +53,8 @@ export interface Deadlock {
 }
 
 /**
- * Whether repairs wait for each other, and `repair --all` cannot end that deadlock because of a pod that the operator never restarts. An
- * example is a pod that no controller would create again.
+ * Whether a deadlock between repairs cannot be ended by restarting all pods together (`repair --all`), because the operator never restarts
+ * one of the pods. For example, it never deletes a pod that no controller would create again.
  */
 export function isUnmanaged(deadlock: Deadlock | undefined): boolean {
   return deadlock?.refusalOfAll?.reason === 'NoController' || deadlock?.refusalOfAll?.reason === 'Unmanaged';
@@ -134,10 +134,10 @@ export function restartPod(
 }
 
 /**
- * What has to happen before a person may stop these safekeepers to work on their disks; undefined if they may be stopped now. This function
- * is used during rescues. There, stopping a safekeeper is allowed to pause commits, but must not lose a disk.
+ * Checks whether a person may stop these safekeepers during a rescue, to work on their disks. Returns undefined if so, and otherwise the
+ * advice on what has to happen first. During a rescue, a stop may pause commits, but must not lose a disk.
  *
- * Deleting a pod may delete a disk that is still needed. The advice is then to do `work` without deleting the pod. If even stopping the
+ * If deleting a pod would delete a disk that is still needed, the advice is to keep the pod and do `work` inside it. If even stopping the
  * container may erase the data, the advice warns of that instead.
  */
 export function beforeStop(pods: readonly PodStop[], work: string): Advice | undefined {

@@ -59,8 +59,8 @@ export interface TimelineTrouble {
    */
   readonly areTooManyAway?: boolean;
   /**
-   * The members that are named in `spec.replace`. Set only if the timeline has generations, and the remaining members
-   * are too few for a majority.
+   * The members that `spec.replace` declares gone for good, if they are so many that the other members are no majority. Set only for a
+   * timeline with membership generations.
    */
   readonly replacedMajority?: readonly SafekeeperId[] | undefined;
   /**
@@ -80,7 +80,10 @@ export interface TimelineTrouble {
  */
 type Row = (trouble: TimelineTrouble) => Advice | 'Nothing' | false | undefined;
 
-/** The advice when the brake is on because of lost replicas, and not because of unreachable safekeepers. */
+/**
+ * The advice when the storm brake has stopped all recoveries because too many replicas were lost at once. It does not apply if unreachable
+ * safekeepers have turned the brake on.
+ */
 export const RELEASE_BRAKE = {
   text: 'If the disks are really lost, raise spec.recovery.maxLost, so that all timelines with a quorum are restored',
   action: { kind: 'SetCluster', spec: { recovery: { maxLost: '100%' } } },
@@ -114,8 +117,7 @@ const ROWS = {
     reason === 'ReplicaSealed' && restart?.liftsSeal !== undefined && liftSealInPlace(restart),
   RepairInPlace: ({ restart }) => restart?.mayStopInPlace !== undefined && repairInPlace(restart),
   RestartAll: ({ restart }) => restart?.deadlock !== undefined && restartAll(restart.deadlock),
-  // An obstacle keeps the operator from restarting the pod. If the same obstacle also forbids a restart by hand, advise
-  // how to remove the obstacle.
+  // If something forbids the pod's restart both to the operator and to a person, advise how to remove that obstacle.
   RemoveObstacle: ({ repair, restart }) =>
     repair?.kind === 'RestartBlocked' &&
     restart?.refusals.some(({ reason }) => reason === repair.obstacle.reason) === true &&
@@ -130,7 +132,8 @@ const ROWS = {
     trouble.repair?.kind === 'RestartsKeepFailing' &&
     readLog(
       trouble,
-      // If no compute writes to the safekeeper, each newly copied replica there falls behind at once, and looks hollow again.
+      // Repairs also keep failing if the compute does not write to this safekeeper. Each new copy then falls behind at once, and again
+      // looks as if it had lost WAL (`ReplicaHollow`).
       trouble.reason === 'ReplicaHollow'
         ? `If no compute connects to safekeeper ${trouble.repair.id}, check that neon.safekeepers names it. If a compute does connect, see the log of that safekeeper's restore container`
         : "See the log of the safekeeper's restore container",
@@ -273,9 +276,9 @@ export function undoReplacements(gone: readonly SafekeeperId[]): Advice {
 const PLACEHOLDER = 'ID';
 
 /**
- * Advises a value for `spec.members`. The value lists the safekeepers on which the operator has seen the timeline. But a member may have
- * lost its replica before the operator first looked, and without that member in the list, the timeline would wrongly count as safe.
- * A timeline has an odd number of members, usually three, so placeholders fill the list up to such a number.
+ * Advises a value for `spec.members`: the safekeepers on which the operator has seen the timeline, filled up with placeholders to an odd
+ * number of at least three. If the timeline was seen on 1 and 2, the value is [1, 2, "ID"]. The placeholder stands for a member that may
+ * have lost its replica before the operator first looked. Without that member in the list, the timeline would wrongly count as safe.
  */
 function nameMembers(holders: ReadonlyArray<SafekeeperId | undefined>): Advice {
   const members = holders.map((id) => (id === undefined ? PLACEHOLDER : Number(id)));

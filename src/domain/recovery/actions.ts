@@ -62,8 +62,8 @@ export function vetoOf(
 ): Veto | undefined {
   if (isPaused) return 'Paused';
   if (kind === 'Inspect') return undefined;
-  // In the mode `Propose`, a person has to approve what the operator does. But a person has no way to approve `Deliver` (sending a
-  // membership configuration) or `Fence` (a fence without a copy). So that mode forbids both.
+  // In the mode `Propose`, the operator acts only with a person's approval. Two actions cannot be approved, and are therefore forbidden in
+  // that mode: `Deliver` (sending a membership configuration) and `Fence` (raising the members' term without making a copy).
   const isUnasked = kind === 'Deliver' || kind === 'Fence';
   if (mode === 'Disabled' || (mode === 'Propose' && isUnasked)) return 'RecoveryDisabled';
   if (isBraked && (kind === 'Pull' || kind === 'Fence')) return 'StormBrake';
@@ -80,8 +80,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
     moves.isReplaced(id) &&
     answerOf(id) === 'Unreachable' &&
     sameAnswerForMs(memory, observation, id, nowMs) >= policy.unknownTimeoutMs;
-  // In a timeline with five members, two may be gone for good at once. If there are enough witnesses, either of the two may be replaced
-  // although the other does not respond.
+  // A timeline with five members may lose two of them for good at once. Let either be replaced without waiting for the other, provided that
+  // enough intact replicas are reachable for a safe copy.
   const hasBound = members !== undefined && hasWitnessBound(members, witnessesOf(replicas));
   const areOthersReady = (id: SafekeeperId) =>
     replicas.every(
@@ -100,8 +100,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
 }
 
 /**
- * Whether a migration blocks recoveries: the old members have enough witnesses for a recovery, but the new members do not, and waiting
- * has not helped.
+ * Whether a migration has been blocking recoveries for too long. During a migration, a recovery needs enough intact, reachable replicas
+ * among both the old and the new members. The result is true if only the old members have enough, and waiting has not changed that.
  */
 function isStuck({ observation, memory, policy, nowMs }: PlanInput, { members, replicas }: Planned): boolean {
   const witnesses = witnessesOf(replicas);

@@ -4,14 +4,16 @@ import { areMajority } from '../membership.ts';
 import { answersOf, type Observation } from '../observation.ts';
 import type { RecoveryIntent } from './recovery-intent.ts';
 
-// Delays a fence while a lagging witness catches up ("A lagging witness first" in docs/internals/recovery.md). This
+// Before a copy, a recovery raises the members' term (the *fence*). If an intact replica (a *witness*) lags far behind, the fence would
+// stall commits, so it is delayed while that replica catches up ("A lagging witness first" in docs/internals/recovery.md). This file
 // decides only when the fence is raised, never whether a copy is safe.
 
 /** The lag above which a witness counts as far behind. Witnesses that keep up with the compute lag by less, even under load. */
 const FAR_BEHIND_BYTES = 1024n * 1024n;
 /**
- * The longest time for which a fence is delayed. If a fence is raised while a witness lags, commits can stall. The stall ends with the next
- * WAL record, and Postgres writes one by itself every 15 s. So delaying the fence for more than 15 s would gain nothing.
+ * The longest time that a recovery waits for a lagging replica before it raises the members' term (the fence). The wait avoids a stall of
+ * commits. But that stall would end with the next WAL record, which Postgres writes by itself every 15 s. So a longer wait would gain
+ * nothing.
  */
 const WAIT_MAX_MS = 15_000;
 /**
@@ -37,8 +39,10 @@ type Fencing = Pick<RecoveryIntent, 'witnesses'> & {
 };
 
 /**
- * How far the witnesses lag. Undefined when delaying the fence would gain nothing: either the fence is raised already, or no compute
- * streams to a majority, so that commits have to wait for the new replica anyway.
+ * How far the intact replicas lag. The caller uses this to decide whether to delay the fence (the raising of the members' term). Undefined
+ * if a delay would gain nothing:
+ * - The fence is raised already.
+ * - No compute streams to a majority, so commits have to wait for the new replica anyway.
  */
 export function lagOf({ witnesses, fence, members }: Fencing, observation: Observation): Lag | undefined {
   const streaming = answersOf(observation).filter(
@@ -57,9 +61,10 @@ export function isFarBehind({ reachedLsn, endLsn }: Lag): boolean {
 }
 
 /**
- * Whether to keep delaying the fence for a lagging witness. `first`, `previous` and `now` are the lags at the first, the previous and the
- * current read. The delay lasts until the witness has all WAL that existed at the previous read, because only then are the waiting commits
- * acknowledged. The delay ends early if the witness, at its average speed since the first read, would not catch up within `WAIT_MAX_MS`.
+ * Whether to keep waiting for a lagging replica before the members' term is raised. `first`, `previous` and `now` are the lags at the
+ * first, the previous and the current read. The wait ends in two cases:
+ * - The replica has all WAL that existed at the previous read, so the commits that were waiting then are acknowledged.
+ * - At its average speed since the first read, the replica would not catch up within `WAIT_MAX_MS`.
  */
 export function isCatchingUp(
   { first, previous, now }: Readonly<Record<'first' | 'previous' | 'now', Lag>>,

@@ -8,7 +8,8 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
  * Whether a compute's commits wait for a recovery: a replica is lost, and the members that keep up with the compute are no majority. The
  * result decides only how urgent a recovery is, never whether the recovery is safe.
  *
- * `committedBefore` must come from an earlier read than `replicas`. Otherwise the replicas of a busy timeline would seem to lag.
+ * `committedBefore` is the commit position that a member must have reached to count as keeping up. It must come from an earlier read than
+ * `replicas`, or the replicas of a busy timeline would always seem to lag.
  */
 export function commitsWait({ sets }: Members, replicas: readonly Replica[], committedBefore: Lsn): boolean {
   const witnesses = replicas.filter(isWitness);

@@ -27,9 +27,9 @@ interface Answered {
 }
 
 /**
- * How long a fence can be reused. Safekeepers forget a deletion after 24 hours, and then respond "not found" for a deleted timeline, just
- * as for a lost replica. The limit is half of that time. So if the timeline is deleted after the fence, safekeepers still respond "deleted"
- * for as long as the fence can be reused, and the timeline is not restored by mistake.
+ * How long a fence (a raised term) can be reused for further copies. The limit keeps a timeline that was deleted after the fence from being
+ * restored by mistake. Safekeepers respond "deleted" for only 24 hours after a deletion, and then "not found", just as for a lost replica.
+ * The limit is half of that time.
  */
 const FENCE_AGE_MAX_MS = 12 * 60 * 60_000;
 /**
@@ -40,9 +40,10 @@ const COMPUTE_RESTART_MS = 2_000;
 const SETTLE_MAX_MS = 10_000;
 
 /**
- * Whether an earlier fence can be reused for a copy to this member. A fence cancels only the votes and acknowledgements that the member
- * gave before the fence. The member cannot have given new ones if the same safekeeper process lacked the timeline at the fence, and still
- * lacks it now. In that case the fence can be reused, until it is `FENCE_AGE_MAX_MS` old.
+ * Whether a copy to `member` can reuse an earlier fence, instead of raising the members' term again. A fence cancels only the votes and
+ * acknowledgements that were given before it. So it can be reused only if the member has given none since. That is certain if the member
+ * lacked the timeline at the fence, still lacks it, and has not restarted in between. The fence must also be at most `FENCE_AGE_MAX_MS`
+ * old.
  */
 export function servesFence(
   { lost, decidedAtMs }: Fence,
@@ -64,9 +65,10 @@ export function isElectionUnderWay(replicas: readonly Answered[]): boolean {
 }
 
 /**
- * Whether a copy may begin after the fence. The fence makes the compute hold an election. An election changes the donor's term, which would
- * break a running copy. So the copy waits for the election, for at most `SETTLE_MAX_MS`; safety does not depend on this wait. If the
- * compute cannot get a majority without the new replica, no election can succeed before the copy, and so the copy does not wait.
+ * Whether a copy may begin, now that the members' term has been raised (the fence). The raised term makes the compute hold an election,
+ * which changes the donor's term and would break a running copy. So the copy waits for the election, for at most `SETTLE_MAX_MS`. Safety
+ * does not depend on this wait. There is no wait if the compute needs the new replica for a majority, because the election can then succeed
+ * only after the copy.
  *
  * `sinceMs` is the time since the fence. `interrupts` says whether the fence has restarted a walproposer.
  */
@@ -100,8 +102,9 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
 const AHEAD_MS_MAX = 10 * 60_000;
 
 /**
- * Whether the term comes from a fence that was raised with a clock ahead of ours. Until our clock catches up, a new fence's term is the
- * highest term plus a constant, whatever the time of day. So two simultaneous fences may get the same term.
+ * Whether the term lies in the future. A recovery derives its term from the time of day, so such a term comes from a clock that was ahead.
+ * Until the real time has caught up, recoveries use the highest term plus a constant instead of the time. Two simultaneous recoveries may
+ * then get the same term.
  */
 export function isAheadOfClock(value: Term, wallTimeMs: number): boolean {
   return value > fenceTerm(INITIAL_TERM, wallTimeMs + AHEAD_MS_MAX);

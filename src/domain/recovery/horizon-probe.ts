@@ -1,19 +1,20 @@
 import { INVALID_LSN, type Lsn, lsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 
-// A *probe* tests whether a compute is alive. The probe lowers a replica's peer_horizon_lsn (the *horizon*) by more than a segment, and
-// then watches how the horizon is raised again. Two kinds of message raise the horizon (see Neon's safekeeper/src):
-// - Any message of the storage broker, however old. The safekeeper then raises the horizon both in memory and in its control file, under
-//   one lock. It writes the control file at once because the horizon in that file is more than a segment too low, which is why the probe
-//   lowers it that far (record_safekeeper_info in timeline.rs).
-// - A message of the compute that was elected in the replica's term. The safekeeper then raises the horizon only in memory
-//   (handle_append_request in safekeeper.rs).
+// A *probe* tests whether a compute is alive. It lowers a replica's peer_horizon_lsn (the *horizon*), and then watches who raises the
+// horizon again: the compute or the storage broker. The safekeeper's control file tells the two apart (see Neon's safekeeper/src):
+// - A message of the compute that was elected in the replica's term raises the horizon only in memory (handle_append_request in
+//   safekeeper.rs).
+// - Any message of the storage broker, however old, raises the horizon both in memory and in the control file, under one lock
+//   (record_safekeeper_info in timeline.rs). The file is written at once if its horizon is more than a segment too low. That is why the
+//   probe lowers the horizon by more than a segment.
 // So if the horizon is raised in memory, but still lowered in the control file, the compute must have sent a message.
 
 /**
- * WAL records end at multiples of 8, so a real `peer_horizon_lsn` is such a multiple, unless it is still the timeline's start LSN. The
- * operator marks the values that it has set itself by making them no multiple of 8. `PROBE_OFFSET` marks a value that was lowered to test
- * whether a compute is alive. `VOID_REMAINDER` marks a value that is to be ignored.
+ * The operator sometimes changes a replica's `peer_horizon_lsn`, and later recognizes its own values because they are not multiples of 8. A
+ * real value is the end of a WAL record, and so a multiple of 8, unless it is still the timeline's start LSN.
+ * - `PROBE_OFFSET` marks a value that was lowered to test whether a compute is alive.
+ * - `VOID_REMAINDER` marks a value that is to be ignored.
  */
 const ALIGNMENT = 8n;
 const PROBE_OFFSET = 3n;
@@ -52,11 +53,12 @@ export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peer
 }
 
 /**
- * The `peer_horizon_lsn` by which a replica is judged: the reported value, corrected for our own changes to it.
- * - If we have marked the value as void, the result is 0.
- * - If we have lowered the value to test whether the compute is alive, the result is the original value minus one byte. The original value
- *   is needed to recognize a rolled-back disk. It is calculated from the lowered value, because a dead compute would never raise the value
- *   again. Subtracting one byte makes the result odd, so that `isProbed` stays true.
+ * A replica's `peer_horizon_lsn`, corrected for the operator's own changes to it. The corrected value is used to recognize a rolled-back
+ * disk.
+ * - If the operator has marked the value as one to ignore, the result is 0.
+ * - If the operator has lowered the value to test whether the compute is alive, the original value is calculated back, because a dead
+ *   compute would never raise it again. The result is one byte below the original. That makes it odd, which is how `isProbed` recognizes a
+ *   running test.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;

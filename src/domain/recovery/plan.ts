@@ -57,8 +57,8 @@ export interface PlanInput {
    */
   readonly knownTerm: Term;
   /**
-   * The stopped safekeeper whose own replica is being restored, if any. The plan then covers only that replica, and does not wait for the
-   * grace period. The safekeeper's data directory is locked, so the lost replica cannot come back by itself.
+   * Set if the plan is made for a stopped safekeeper that restores its own replica: the id of that safekeeper. The plan then covers only
+   * that replica. It skips the grace period, because the data directory is locked, so the lost replica cannot come back by itself.
    */
   readonly ownRecipient: SafekeeperId | undefined;
   /** Selects among equally good donors; see `donorTurn`. */
@@ -126,8 +126,8 @@ export interface Admission {
 }
 
 /**
- * The plan for this case: a compute has created a lost replica again, empty, but sends no WAL to the new replica. A fence
- * makes the compute send the WAL.
+ * The plan for an empty replica that a compute has created in place of a lost one, but sends no WAL to. Raising the members' term (a fence)
+ * forces a new election, after which the compute sends the WAL.
  */
 export interface Refill {
   readonly recipient: SafekeeperId;
@@ -140,8 +140,8 @@ export interface Refill {
   /** Whether an election is running, but has lasted so long that the plan no longer waits for it. */
   readonly duringElection: boolean;
   /**
-   * The membership configuration and the term to give to a recipient that lacks the configuration. This field stays undefined until all
-   * other members have WAL from a compute that was elected after the fence.
+   * What to send to an empty replica that lacks the membership configuration, so that it can vote and receive WAL. Undefined until sending
+   * it is safe: every other member must have WAL from a compute that was elected after the members' term was raised.
    */
   readonly admits: Admission | undefined;
   readonly message: string;
@@ -164,7 +164,7 @@ export interface Probe {
   readonly timeoutMs: number;
 }
 
-/** What a waiting or blocked plan passes to next-steps/timeline-steps.ts, which turns it into advice for a person. */
+/** The fields of a waiting or blocked plan from which next-steps/timeline-steps.ts makes the advice for a person. */
 interface Advised {
   /** The details that the advice needs in addition to the plan's reason. */
   readonly cause?: PlanCause | undefined;

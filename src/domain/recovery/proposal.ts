@@ -9,12 +9,12 @@ import type { Replica } from '../replicas/replica-state.ts';
 const ID_HEX_DIGITS = 12;
 
 /**
- * Describes a planned copy so that a person can approve it by its id. The id depends on the recipient, the members, the generation and
- * the replicas' states. It does not depend on LSNs, which change all the time.
+ * Describes a planned copy so that a person can approve it by its id. The id depends on the recipient, the members, the generation and the
+ * replicas' states. It does not depend on LSNs, which change all the time.
  *
- * The id depends on the donor only if the copy may lose WAL. Otherwise the id is made from the first witness, because the donor is
- * chosen again after the fence anyway. While a compute writes, the most advanced witness changes all the time, and each change would make
- * an approval lapse.
+ * The id depends on the donor only if the copy may lose WAL. For any other copy, the first intact member stands in for the donor in the id.
+ * The real donor is the most advanced member, which changes all the time while a compute writes. Each change would give a new id, and so
+ * invalidate an approval. The donor is chosen again just before the copy anyway.
  */
 export function makeProposal(
   intent: RecoveryIntent,
@@ -42,8 +42,8 @@ export function makeProposal(
 }
 
 /**
- * Whether the annotation's value approves this copy, which must be one that loses no WAL. Releases up to 0.3.0 made the id from the most
- * advanced witness, so an id that was made from any witness is accepted.
+ * Whether `value`, from the annotation `approve`, is the id of this copy. Only for copies that lose no WAL. The id is a hash that includes
+ * one intact member, and releases up to 0.3.0 chose that member differently. So an id that was made with any intact member is accepted.
  */
 export function isApproval(value: string | undefined, intent: RecoveryIntent, replicas: readonly Replica[]): boolean {
   return value !== undefined && intent.witnesses.some((donor) => idOf(intent, replicas, donor) === value);
@@ -70,14 +70,14 @@ function idOf(
 const SURVIVOR = 'survivor-';
 
 /**
- * After a lost quorum, a copy normally needs a person's `force-donor` annotation. A rescue uses this value instead. The value allows any
- * number of copies, for as long as the survivor on safekeeper `id` is a witness.
+ * The value by which a rescue allows copies despite a lost quorum, in place of a person's `force-donor` annotation. `id` is the safekeeper
+ * with the replica that the rescue keeps. The value allows any number of copies, for as long as that replica is reachable and intact.
  */
 export function survivorDecision(id: SafekeeperId): string {
   return `${SURVIVOR}${id}`;
 }
 
-/** Whether a rescue is copying one of the witnesses, its survivor. */
+/** Whether a rescue has chosen one of the intact replicas, and is copying it to the other members. */
 export function isRescued({ decisions }: PlanInput, replicas: readonly Replica[]): boolean {
   return witnessesOf(replicas).some(({ id }) => decisions.forced === survivorDecision(id));
 }

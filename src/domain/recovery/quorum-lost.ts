@@ -55,8 +55,8 @@ export function planWithoutDonor(
     );
   const ids = replicas.map(({ id }) => id);
   const usable = witnessesOf(replicas);
-  // Judge the replicas again, ignoring the positions at which the operator saw them earlier. A replica that was only rolled back
-  // then counts as a witness.
+  // Judge the replicas again, ignoring the positions at which the operator saw them earlier. A replica whose only fault is that it was
+  // rolled back then counts as intact.
   const older = witnessesOf(judgeReplicas(ids, observation, new Map(), evidence));
   if (older.length === replicas.length) {
     const isReplaced = baseline?.replacedBytes !== undefined;
@@ -116,8 +116,8 @@ export function describeUploaded(replicas: readonly Replica[], { planned }: Reco
 }
 
 /**
- * Asks the person to stop unreachable safekeepers. A fence does not reach them, and only a person can know that they
- * are stopped.
+ * A text that asks the person to stop the unreachable safekeepers before forcing a copy. The operator cannot raise their term, so a compute
+ * may keep writing to them. Only a person can know that they are stopped.
  */
 export function describeUnreachable(unreachable: readonly SafekeeperId[]): string {
   if (unreachable.length === 0) return '';

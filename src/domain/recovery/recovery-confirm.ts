@@ -39,8 +39,8 @@ export type Confirmation =
   | { readonly kind: 'Discarded'; readonly message: string };
 
 /**
- * Decides whether a plan is still valid once its fence is raised, and chooses the donor. Only what was read after the
- * fence counts for that choice.
+ * The last check before a copy, made after the members' term has been raised. Decides whether the planned copy is still valid, and chooses
+ * its donor. The choice uses only statuses that were read after the term was raised.
  */
 // oxlint-disable-next-line complexity
 export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirmation {
@@ -64,9 +64,9 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  // Cancel the copy if a replica has an older generation than the others. A hollow replica is exempt, because the operator withholds the
-  // newest configuration from it on purpose. `isHollow` extends the exemption to a replica that looks intact now, but was hollow at an
-  // earlier read and was no witness in the plan.
+  // Cancel the copy if a replica has an older membership generation than the others. Hollow replicas (those that have lost WAL) are exempt,
+  // because the operator withholds the newest configuration from them on purpose. A replica that looks intact now is exempt too, if it was
+  // hollow at an earlier read and the plan does not count on it (`isHollow`).
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
@@ -85,23 +85,23 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (gone !== undefined) return discarded(`safekeeper ${gone} is no longer reachable with an intact replica`);
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
-  // Count only the members that were witnesses in the plan. A hollow replica may look intact here while a compute is still sending it the
-  // missing WAL. Planning detects such a replica with the help of a stored commit position, which this function does not have.
+  // Count only the members that were already intact when the copy was planned. A replica to which a compute is still sending lost WAL may
+  // look intact here. The planning could tell the difference by a stored commit position, which this function does not have.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
-  // Check that the fence's term has reached enough members:
-  // - Normally, enough witnesses for a safe copy must have that term. Every majority then includes one of these witnesses, so a compute of
-  //   an older term cannot commit any more.
-  // - There are fewer witnesses than that if a person has forced the copy (`force-donor`), or if the copy has no fence. Then every member
-  //   that reports a replica must have the term, so that a compute of an older term can write to none of those members.
+  // Check that enough members have the raised term to lock out computes of older terms:
+  // - Normally, so many intact replicas must have the term that every majority includes one of them, such as 2 of 3. A compute of an older
+  //   term then cannot commit any more.
+  // - A forced copy (`force-donor`) and a copy without a fence have too few intact replicas for that. For these copies, every member that
+  //   reports a replica must have the term, so that a compute of an older term can write to none of them.
   const enough =
     intent.forced || intent.isUnfenced === true
       ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
       : hasWitnessBound(resolution.members, planned.filter(isRaised));
   if (!enough) return discarded(`too few members with an intact replica reached term ${fence.term}`);
-  // The donor must be the most advanced witness, because the new term continues that witness's WAL.
+  // The donor must be the most advanced intact replica, because the compute of the new term continues that replica's WAL.
   const best = possibleDonors(witnesses.filter((each) => !isGivenUp(intent, recheck, each))).filter(isRaised);
   if (best.length === 0) return discarded('the term of the most advanced member was not raised');
-  // The donor must have been a witness in the plan, because only the disks of those members were checked.
+  // The donor must be one of the members that were intact when the copy was planned, because only their disks were checked.
   const donors = best.filter((witness) => planned.includes(witness));
   const donor = donors.find(({ id }) => id === intent.donor) ?? donors[0];
   if (donor === undefined) return discarded('the disk of the most advanced member was not checked');
@@ -138,9 +138,9 @@ export function verifyReplica(
 }
 
 /**
- * Whether the replica has a history that a person has given up. Such a replica must not become the donor of a forced copy, although it
- * looks intact and may have more WAL than the survivor. The check covers only replicas that responded during planning, but were not
- * witnesses then.
+ * Whether the replica has a history of WAL that a person has given up. Such a replica must not become the donor of a forced copy, although
+ * it looks intact now, and may have more WAL than the replica that is kept. Only replicas that were already found bad when the copy was
+ * planned are checked.
  */
 function isGivenUp({ forced, raised, witnesses }: RecoveryIntent, { baseline }: Recheck, { id, status }: Witness) {
   const wasHollow = raised.includes(id) && !witnesses.includes(id);

@@ -25,7 +25,7 @@ export interface RecoveryIntent {
   readonly duringElection: boolean;
   /** The members whose terms are raised: all that returned a status, whether or not they are witnesses. */
   readonly raised: readonly SafekeeperId[];
-  /** The planned witnesses, which must still be witnesses at the pull. */
+  /** The members that were reachable and intact when the copy was planned. They must still be so when the copy begins. */
   readonly witnesses: readonly SafekeeperId[];
   /** End of the planned donor's log. The donor itself is chosen again once the fence is raised. */
   readonly planned: LogEnd;
@@ -33,8 +33,8 @@ export interface RecoveryIntent {
   /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/recovery.md). */
   readonly forced: boolean;
   /**
-   * Set for a copy without a fence. The field `fence` then holds a term that all witnesses have already. That term invalidates no vote or
-   * acknowledgement, so it must not be reused as the fence of another copy.
+   * Set if the copy is made without raising the members' term. `fence.term` is then just a term that all intact replicas have already. It
+   * cancels no vote or acknowledgement of a lost replica, so another copy must not reuse it as its fence.
    */
   readonly isUnfenced?: true;
 }
@@ -94,8 +94,10 @@ export function membershipToSend(intent: RecoveryIntent): Membership | undefined
 }
 
 /**
- * The witnesses with the most advanced WAL, sorted by term and commit position. If a compute streams to some of them, only those are
- * returned. Witnesses from which a pull would copy no WAL are left out if there are others.
+ * The replicas that may serve as the donor: those of `witnesses` with the most advanced WAL, sorted by term and commit position. Two
+ * preferences narrow the list, each only if some replica meets it:
+ * - A compute streams to the replica.
+ * - A pull from the replica would include its WAL (see {@link sendsWal}).
  */
 export function possibleDonors(witnesses: readonly Witness[]): Witness[] {
   const best = mostAdvanced(witnesses.map((witness) => ({ ...witness.status, id: witness.id, witness })));
@@ -152,7 +154,10 @@ interface FenceInput {
   readonly wallTimeMs: number;
 }
 
-/** The last fence if it can be reused for this recipient. Otherwise a new fence, which is valid for all replicas that are lost now. */
+/**
+ * Chooses the fence (the raised term) for a copy to `recipient`. Reuses the last fence if possible. Otherwise makes a new one, which the
+ * copies of all replicas that are lost now can share.
+ */
 export function chooseFence(
   { fence, evidence, knownTerm, wallTimeMs }: FenceInput,
   replicas: readonly Replica[],

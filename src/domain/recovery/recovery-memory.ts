@@ -27,7 +27,7 @@ interface Position extends LogPosition {
   readonly probedSinceMs: number | undefined;
   /** The number of consecutive tests that have failed to prove that the compute is alive (see horizon-probe.ts). */
   readonly failedProbes: number;
-  /** When the compute was first and last proven to be alive, since the replica's term or commit_lsn last changed. */
+  /** The times of the first and the latest proof that the compute is alive. Reset whenever the replica's term or commit_lsn changes. */
   readonly heard: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /**
    * Since when the replica's WAL has not grown, although it ends more than a segment before the other replicas' commit position. Undefined
@@ -75,9 +75,9 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
-  // If any member's response has changed, forget when the compute was proven to be alive (`heard`). unfenced-copy.ts concludes from those
-  // times that a single replica has all of the compute's commits. That conclusion no longer holds, because the member whose response has
-  // changed may have acknowledged further commits in the meantime.
+  // If any member's response has changed, discard the earlier proofs that the compute is alive (`heard`). unfenced-copy.ts uses these
+  // proofs to conclude that the last intact replica has all of the compute's commits. But the member that has changed may have acknowledged
+  // further commits in the meantime, so the proofs have to be collected again.
   if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
     for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {
@@ -89,8 +89,8 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
 }
 
 /**
- * Sets the time since which a safekeeper has given its current response. A caller uses this if it has learned that time in some other way
- * than by reading this timeline's replicas.
+ * Corrects the time since which a safekeeper has been giving its current response. The caller may know that time more exactly, for example
+ * from the periodic scans of the safekeepers' lists of timelines.
  */
 export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs: number): RecoveryMemory {
   const entry = memory.since.get(id);

@@ -131,17 +131,18 @@ function currentBaseline(given: PlanInput, statuses: readonly ReplicaStatus[]): 
 }
 
 /**
- * Switches the baseline to another history of WAL, if a compute or the pageserver has already gone on with that history without the
- * operator. The operator cannot undo that, so it has to adopt the other history.
+ * Updates the baseline (the timeline's history as the operator has stored it) if a compute or the pageserver has already gone on with a
+ * different history of WAL. The operator cannot undo such a switch, so it adopts the new history.
  */
 function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
-  // Keep the baseline as it is while `restore` copies a rescue's survivor. Only the pageserver can show whether Neon has gone on with
-  // another history, and `restore` cannot ask the pageserver.
+  // Leave the stored history (`baseline`) unchanged while `restore` copies the replica that a rescue has chosen to keep. Only the
+  // pageserver can show whether Neon has gone on with another history, and `restore` cannot ask the pageserver.
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
   const followed = followConflict(withConflictEnds(baseline, statuses), statuses, ingested);
-  // Commits may have been lost before the operator stored its first baseline. Finding such a loss blocks the timeline until it is rescued,
-  // and a rescue needs the pageserver's position. So look for the loss only if that position is known.
+  // `withEarlierLoss` looks for commits that were lost before the operator first stored this timeline's history. Call it only if the
+  // pageserver's position (`ingested`) is known. A loss that it finds blocks the timeline until a rescue, and no rescue can run without
+  // that position.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
@@ -150,8 +151,8 @@ function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Re
 }
 
 /**
- * Determines the state of each member's replica. A replica that was once rolled back counts as a witness again when it has caught up, but
- * not while another replica is lost and has to be copied.
+ * Determines the state of each member's replica. A replica that was rolled back counts as intact again once it has caught up. But it stays
+ * hollow for as long as another replica is lost and has to be copied.
  */
 function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const { recorded, evidence, baseline } = input;
@@ -256,7 +257,10 @@ function planRestart(
   return refusal(input, lost) ?? controllerObjection(input, members, replicas, lost) ?? sealed;
 }
 
-/** Plans how a stopped safekeeper restores its lost replica without a fence. Undefined if such a copy is not allowed. */
+/**
+ * Plans a copy without a fence, that is, without raising the members' term. Only a stopped safekeeper makes such a copy, of its own lost
+ * replica (see unfenced-copy.ts). Undefined if such a copy is not allowed.
+ */
 function planWithoutFence(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const own = replicas.find(({ id, state }) => id === input.ownRecipient && state === 'Lost');
   if (own === undefined) return undefined;

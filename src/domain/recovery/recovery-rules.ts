@@ -19,7 +19,7 @@ export const RECHECK_MS = 5_000;
 const DISK_RESERVE_FRACTION = 0.1;
 
 /**
- * Waits until there are enough witnesses for a safe copy (the witness bound). By default it also waits for all other unreachable
+ * Waits until enough intact replicas are reachable for a safe copy, such as 2 of 3. By default it also waits for the remaining unreachable
  * members, but for no longer than `unknownTimeout`.
  */
 export function waitForWitnesses(
@@ -98,22 +98,21 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a hollow replica that has caught up counts as a witness again.
+ * Time in ms until a hollow replica that has caught up counts as intact again.
  *
- * This applies to a replica that counts as hollow because, at some read, it was behind its own position from an earlier read. The usual
- * cause is that a disk was lost, and `restore` refilled the disk before the operator noticed the loss.
+ * This is for a replica that counts as hollow because its position once went back between two reads. Usually its disk was lost, and
+ * `restore` refilled the disk before the operator noticed the loss.
  *
- * The result is Infinity unless the replica is as good as a new copy, which requires both of these:
- * - There are enough other witnesses for a safe copy, or one of them is the survivor that a rescue copies.
- * - The replica's WAL and term are at least as advanced as those of the witnesses.
+ * The result is Infinity until the replica is as good as a new copy, which requires both of these:
+ * - The replica's WAL and term are at least as advanced as those of the intact replicas.
+ * - There are enough intact replicas for a safe copy, or a rescue is copying one of them.
  *
- * If both hold, the result is what remains of a grace period. During that period the safekeeper must report the replica at every read, with
- * the same membership generation.
+ * Once both hold, the result is the rest of one grace period. Throughout that period, the safekeeper must report the replica with the same
+ * membership generation.
  *
- * There is one shortcut. The result is 0 if both requirements hold, and the replica and all witnesses have the term of a recent fence.
- * Recent means that the fence was raised after the operator last stored the replica's term. That is the case after `restore` has refilled
- * an idle timeline. No wait is needed then, because the fence has cancelled the lost replica's acknowledgements, and no compute has been
- * elected since.
+ * The grace period is skipped if this replica and all intact ones have the term of a fence that was raised after the operator last stored
+ * the replica's term. That is the case after `restore` has refilled an idle timeline. The fence has cancelled the lost replica's
+ * acknowledgements, and no compute has been elected since.
  */
 export function probationMs(
   input: PlanInput,
@@ -144,8 +143,9 @@ export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
 }
 
 /**
- * Plans to read two facts about the recipient: its free disk space, and the start time of its process. The start time is stored with the
- * fence. Both reads are quick, so they come before the check of the witnesses' disks.
+ * Plans to read two facts about the safekeeper that will receive the copy: its free disk space, and the start time of its process. The
+ * start time later shows whether the safekeeper has restarted since the fence. Both reads are quick, so they come before the check of the
+ * other members' WAL files.
  */
 export function inspectRecipient(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
   const { processes, spaces } = input.evidence;
@@ -194,9 +194,9 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
 }
 
 /**
- * If a rescue has excluded the recipient, waits until the recipient has restarted. Until the restart, the recipient's tombstone makes it
- * refuse every copy, and each attempt would raise a fence for nothing. An ordinary recovery meets such a recipient only if somebody deleted
- * the SafekeeperTimeline in the middle of a rescue.
+ * Waits for a restart of the safekeeper that should receive the copy, if a rescue has removed its replica. Until it restarts, that
+ * safekeeper regards the timeline as deleted and refuses every copy, so each attempt would raise the members' term for nothing. An ordinary
+ * recovery meets such a safekeeper only if somebody deleted the SafekeeperTimeline in the middle of a rescue.
  */
 export function tombstone({ observation, nowMs }: PlanInput, { id }: Replica): Plan | undefined {
   const answer = observation.get(id)?.answer;

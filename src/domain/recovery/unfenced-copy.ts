@@ -7,17 +7,17 @@ import { canBeProbed, isProbed, loweredHorizon } from './horizon-probe.ts';
 import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';
 import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 
-// A copy without a fence, from the last replica to which a compute still streams ("A compute's survivor" in docs/internals/recovery.md).
-// Only a stopped safekeeper makes this copy, for itself, and only if the compute is alive. An open connection does not prove that the
-// compute is alive: after the compute's machine has died, a safekeeper lists the connection for ten more minutes. But a living compute
-// sends a message every second, and the test in horizon-probe.ts detects these messages.
+// Copies the last intact replica while a compute still streams to it, without the usual fence that raises the members' term ("A compute's
+// survivor" in docs/internals/recovery.md). Only a stopped safekeeper makes this copy, for itself, and only if the compute is proven to be
+// alive. An open connection is no proof: after the compute's machine has died, a safekeeper lists the connection for ten more minutes. But
+// a living compute sends a message every second, and the test in horizon-probe.ts detects these messages.
 
 /** A safekeeper flushes once a second, so if committed WAL is still arriving, its commit_lsn moves within this time. */
 const LEVEL_MS = 2_000;
 const HEARTBEAT_TIMEOUT_MS = 5_000;
 /**
- * A test checks whether the compute is alive, and this is the timeout of the first attempt. It is short, because other timelines wait
- * meanwhile. After a failed attempt, `HEARTBEAT_TIMEOUT_MS` applies.
+ * The timeout of the first test whether the compute is alive. It is short, because other timelines wait meanwhile. After a failed test, the
+ * longer `HEARTBEAT_TIMEOUT_MS` applies.
  */
 const FIRST_PROBE_MS = 1_200;
 /**
@@ -30,8 +30,8 @@ const PROBE_RECHECK_MS = 200;
 const TURN_RECHECK_MS = 500;
 
 /**
- * Returns `Copy` if the replica may be copied although there are too few witnesses, and without a fence. Returns a plan to wait
- * if such a copy may soon be allowed, and otherwise undefined.
+ * Decides whether a stopped safekeeper may copy the last intact replica although the quorum is lost, and without raising the members' term.
+ * Returns `Copy` if it may, a plan to wait if it may soon, and otherwise undefined.
  */
 export function planUnfencedCopy(
   input: PlanInput,
@@ -56,9 +56,10 @@ export function planUnfencedCopy(
     return wait('WaitingForWitnesses', nowMs + TURN_RECHECK_MS, message);
   }
   if (unproven.length === 0) {
-    // Copy only if every remaining replica has all of the baseline's history, and shows no sign of overwritten commits. The compute may
-    // have started on outdated replicas, and overwritten commits that lie after the baseline's end (see `Baseline.owedLsn`). Only the
-    // pageserver could rule that out, and `restore` cannot ask the pageserver.
+    // Copy only if every remaining replica has the whole history that the operator has stored (`baseline`), and shows no sign of
+    // overwritten commits. A compute that started on outdated replicas may have overwritten commits that are newer than the stored history
+    // (see `Baseline.owedLsn`). A mere suspicion forbids the copy: only the pageserver could dispel it, and `restore` cannot ask the
+    // pageserver.
     const hasAll = ({ status }: Witness) =>
       baseline === undefined ||
       (relate(baseline, status).kind === 'Extension' && unseenForkOf(baseline, status) === undefined);

@@ -14,7 +14,10 @@ export interface ArchivedReplica extends LogEnd {
   readonly generation: Generation;
 }
 
-/** The witness with the most advanced log. The command `install` reads this state just before it puts a snapshot archive on a disk. */
+/**
+ * The most advanced intact replica. The command `install` compares a snapshot archive with this replica just before it puts the archive on
+ * a disk.
+ */
 export interface ComparedDonor extends LogEnd {
   readonly id: SafekeeperId;
   readonly termHistory: TermHistory;

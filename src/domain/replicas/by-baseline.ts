@@ -35,8 +35,9 @@ export function findContradiction(baseline: Baseline, log: Log): string | undefi
 }
 
 /**
- * Marks witnesses as hollow if they contradict the baseline, or if too many of them lack its last commit. `voters` are the members that
- * vote in a compute's election.
+ * Compares the replicas that look intact with the history that the operator has stored (`baseline`). Marks as hollow those that contradict
+ * that history. Also marks those that lack its last commit, if they are too many to be merely lagging. `voters` are the members that vote
+ * in a compute's election.
  */
 export function judgeByBaseline(
   baseline: Baseline | undefined,
@@ -57,10 +58,10 @@ export function judgeByBaseline(
     replicas,
     ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
   );
-  // Two differences from the baseline do not prove that a witness has lost anything:
-  // - Its WAL begins after the baseline's start. A compute may have created the replica again, and filled it.
-  // - Its generation is older than the baseline's. The newest membership configuration may not have reached it yet.
-  // So mark such witnesses as hollow only if every witness has one of these two differences.
+  // A single replica may differ from the stored history (`baseline`) in two harmless ways:
+  // - Its WAL begins later. A compute may have created the replica again, and filled it.
+  // - Its membership generation is older. The newest configuration may not have reached it yet.
+  // So these differences make replicas hollow only if every replica that looks intact has one of them.
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
   // A majority of the members once had the baseline's last commit, so only a minority can lack it merely by lagging: one member of three,
@@ -75,16 +76,16 @@ export function judgeByBaseline(
 }
 
 /**
- * Adds the witnesses' newer commits to the baseline, and then compares the replicas with the extended baseline. This second comparison is
- * needed because witnesses may contradict each other in the newly added WAL.
+ * Adds the intact replicas' new commits to the stored history (the baseline). Then compares the replicas with the baseline once more,
+ * because they may contradict each other in the WAL that was just added.
  */
 export function extendBaseline(
   known: Baseline | undefined,
   replicas: readonly Replica[],
   wallTimeMs: number,
 ): { readonly baseline: Baseline | undefined; readonly replicas: readonly Replica[] } {
-  // If Neon has replaced the stored history by a new one, replicas of the new history are not witnesses until a person accepts the loss.
-  // Extend the baseline by their commits all the same, so that a later loss of the new commits is noticed too.
+  // If Neon has switched to a new history and thereby lost commits (`replacedBytes`), the replicas of the new history count as hollow until
+  // a person accepts the loss. Add their commits to the baseline all the same, so that a later loss of these commits is noticed too.
   const isFollowed = (log: Log) =>
     known?.replacedBytes !== undefined && hasWal(log) && relate(known, log).kind === 'Extension';
   const logs = replicas.flatMap(({ state, status }) =>
@@ -115,8 +116,8 @@ export function extendBaseline(
 }
 
 /**
- * The log's last fingerprint within the WAL that the log shares with `history`. Fingerprints that end after the shared WAL are ignored,
- * because a later term may have overwritten the WAL that they cover.
+ * The replica's latest fingerprint (a digest of some of its WAL) that lies within the WAL which the replica shares with `history`. Later
+ * fingerprints are ignored, because a newer term may have overwritten the WAL that they cover.
  */
 function soundFingerprint(history: History, log: Log) {
   return lastUpTo(relate(history, log).sharedLsn, log.fingerprints);

@@ -28,19 +28,17 @@ import {
 const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 
 /**
- * Looks for a new conflict: two committed histories between which nobody has decided yet. Returns the baseline, cut back to the LSN at
- * which the two histories diverge. Undefined if there is no new conflict.
+ * Looks for a new conflict: two different histories of WAL were committed, and nobody has chosen between them yet. If there is one, returns
+ * the stored history (the baseline), cut back to the LSN at which the two diverge.
  *
- * Say that some replicas contradict the baseline, and their history was written in a later term than the baseline's. Normally this is no
- * conflict, and those replicas merely count as hollow. No repair can destroy their WAL. That WAL was committed, so it has reached a
- * majority of the members. Those members count as hollow, which leaves too few witnesses for a repair. The later history does count as a
- * conflict in two cases:
- * - There are enough witnesses for a repair after all (`mayRepair`).
- * - The pageserver seems to have read the later history: the pageserver's position is at the end of that history, and before the end of the
- *   baseline.
+ * Replicas that contradict the baseline with WAL of a later term are normally no conflict. They merely count as hollow, and yet no repair
+ * can overwrite them: their WAL was committed, so they are a majority, which leaves too few intact replicas for a repair. Their history
+ * does count as a conflict in two cases:
+ * - There are enough intact replicas for a repair after all (`mayRepair`).
+ * - The pageserver seems to have read their history: its position is at the end of their WAL, and before the end of the baseline.
  *
- * If Neon has already replaced one history by another (`replacedBytes`), only the second case counts. The second case then also applies to
- * a replica with the replaced history, even though its term is older, because a crash can take the pageserver back to that history.
+ * Once Neon has switched from an old history to a new one (`replacedBytes`), only the pageserver's position can show a conflict. A replica
+ * of the old history is then checked too, despite its older term, because a crash can take the pageserver back to the old history.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -86,8 +84,8 @@ function conflictWithPageserver(
 }
 
 /**
- * Estimates where the pageserver's history diverges from the baseline, if the pageserver has different WAL at the LSN of a known commit.
- * The exact point is unknown, so the result is the start of the term that wrote the commit.
+ * Estimates where the pageserver's history diverges from the replica's, if the pageserver has different WAL at the LSN of one of the
+ * replica's commits. The exact point is unknown, so the estimate is the LSN at which that commit's term began.
  */
 function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undefined {
   const { lsn: commitLsn = known.endLsn } = log.sharedCommit ?? {};
@@ -102,11 +100,12 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 }
 
 /**
- * Assumes that a pageserver at `ingestedLsn` has another history than this log, and estimates where the two histories diverge. The estimate
- * is the start of the log's last term before `ingestedLsn`. Even the log's very first term qualifies, because a compute may have created
- * the timeline anew while no operator was watching.
+ * Estimates where a pageserver's history diverges from a replica's (`log`), assuming that the two differ. The estimate is the start of the
+ * replica's last term before the pageserver's position, `ingestedLsn`. For terms that begin at 0/100 and 0/300, and a pageserver at 0/400,
+ * the estimate is 0/300. Even the replica's first term can be the result, because a compute may have created the timeline anew while no
+ * operator was watching.
  *
- * Undefined if no term begins before `ingestedLsn`, or if the log has no commits after `ingestedLsn`.
+ * Undefined if no term begins before `ingestedLsn`, or if the replica has no commits after `ingestedLsn`.
  */
 export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
@@ -142,12 +141,12 @@ export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: 
 }
 
 /**
- * Where the log diverges from the baseline. Undefined if the exact LSN is unknown: the baseline keeps only its last few terms, and the log
- * may have diverged before them.
+ * The point at which a replica's WAL (`log`) diverges from the stored history (`known`). Undefined if the exact LSN is unknown: only the
+ * last few terms are stored, and the replica may have diverged before them.
  *
- * A log that begins later than the baseline diverges at its own beginning. Such a log is compared first with `fitting`, the logs that fit
- * the baseline, and only then with the baseline itself. The reason is that the logs in `fitting` have complete term histories, and may have
- * later commits than the baseline.
+ * If the replica's WAL begins later than the stored history, it diverges where it begins. Such a replica is first compared with the
+ * replicas that agree with the stored history (`fitting`). They tell more than the stored history does: they have all terms, and may have
+ * later commits.
  */
 function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Log): Fork | undefined {
   if (known === undefined) return undefined;
@@ -163,9 +162,9 @@ function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Lo
  * Whether a person has already chosen between the two histories that diverge at `fork.lsn`. Say that the last choice was made at 0/300
  * (`decidedLsn`).
  * - If the histories diverge before 0/300, that choice covers them. If they diverge after 0/300, it does not.
- * - If they diverge exactly at 0/300, the choice usually covers them too. The exception is a new conflict at the same LSN, caused by two
- *   computes that were elected after the choice. Both histories then fit the baseline, and both were written in later terms than the
- *   baseline's.
+ * - If they diverge exactly at 0/300, the choice covers them too, unless both histories are newer than the choice. That happens if two
+ *   computes are elected afterwards, and each writes its own WAL from 0/300 on. Both histories then continue the baseline, in later terms
+ *   than the baseline's.
  *
  * `isExposed` says that one of the two histories contradicts the baseline.
  */
@@ -199,10 +198,11 @@ function cutBack(
 }
 
 /**
- * Whether the log has commits that conflict with the baseline, and Neon's rules for terms and elections favor the baseline's history over
- * the log. False if a person has already given those commits up. The baseline's history is favored in two cases:
- * - Where the two histories diverge, the baseline's WAL was written in a later term than the log's.
- * - In an election, a replica with the baseline's WAL would count as more advanced than the log.
+ * Whether a replica (`log`) has commits that conflict with the stored history (`known`), and the stored history prevails by Neon's rules.
+ * It prevails in two cases:
+ * - Where the two diverge, the stored history was written in a later term than the replica's WAL.
+ * - In an election, a replica with the stored history would count as more advanced than this replica.
+ * The result is false if a person has already given up the conflicting commits.
  */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
   if (beginsLater(log, known) || beginsEarlier(log, known)) return false;
@@ -215,8 +215,9 @@ export function hasOverruledCommits(known: Baseline, log: Log): boolean {
 }
 
 /**
- * Updates where the commits of each conflicting history end. A compute may have made more commits since the conflict was found. If the
- * replicas with those commits were then lost too, a rescue's plan would understate the loss without this update.
+ * For a timeline with two conflicting histories, updates the stored LSN at which the commits of each history end. A compute may have
+ * committed more since the conflict was found. Storing the new ends lets a rescue's plan state the full loss, even if the replicas with
+ * those commits are lost later.
  */
 export function withConflictEnds(known: Baseline | undefined, logs: readonly ReplicaStatus[]): Baseline | undefined {
   if (known?.conflict === undefined) return known;
@@ -285,9 +286,9 @@ export function proposeHistory(
 }
 
 /**
- * The baseline's terms, without the term that {@link proposeHistory} may have made up. A rescue derives the term of its seeds from these
- * terms. A compute may still be running on a history that was given up, and the made-up term is higher than that compute's term. So a seed
- * with the made-up term would make the compute's walproposer restart.
+ * The terms of the stored history in which a compute has really written WAL. {@link proposeHistory} may have added a made-up term, which is
+ * left out here. A rescue derives the term of its new replicas from the result. The made-up term would be too high for that: a compute that
+ * still runs on a given-up history has a lower term, so its walproposer would restart.
  */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;
@@ -295,8 +296,10 @@ export function realTermsOf(known: Baseline | undefined): Term[] {
 }
 
 /**
- * The LSN at which two histories diverge, if it is unknown which of them the pageserver has. That is the case while the baseline has an
- * unresolved conflict, and after {@link proposeHistory} could choose neither history, and so trusts no replica. Undefined otherwise.
+ * The LSN at which two histories diverge, if it is unknown which of them the pageserver has; otherwise undefined. That is unknown in two
+ * cases:
+ * - The conflict between the two histories is still unresolved.
+ * - A rescue's plan could choose neither history, and so trusts no replica (see {@link proposeHistory}).
  */
 export function unprovenForkOf(known: Baseline | undefined): Lsn | undefined {
   if (known?.conflict !== undefined) return known.endLsn;

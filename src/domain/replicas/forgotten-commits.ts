@@ -17,8 +17,8 @@ import type { Replica } from './replica-state.ts';
 // reaches that LSN. The baseline itself cannot be extended to the owed LSN, because the terms of the missing WAL are unknown.
 
 /**
- * The owed LSN: an LSN that is known to be committed, although neither the baseline nor any replica reaches it. It comes from the
- * pageserver's position, or from a safekeeper's `peer_horizon_lsn`. Undefined while the timeline has a quorum.
+ * Finds an LSN that is known to be committed, although it lies after the end of every replica and of the stored history (the *owed* LSN).
+ * It comes from the pageserver's position, or from a safekeeper's `peer_horizon_lsn`. Undefined while the timeline has a quorum.
  */
 export function findOwedLsn(
   { baseline, ingested, hasPageservers = false }: Pick<PlanInput, 'baseline' | 'ingested' | 'hasPageservers'>,
@@ -27,12 +27,12 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // `told` has the furthest commit that each safekeeper knows of. These LSNs normally count together with the pageserver's position. If
-  // that position is unknown, there are two cases:
-  // - If `spec.pageservers` is not set, `told` is ignored. Otherwise the replicas would stay hollow until a rescue, and no rescue can run
-  //   without that setting.
-  // - If a pageserver merely has not responded yet, `told` counts. A waiting compute starts as soon as that pageserver is back, and could
-  //   overwrite the lost commits before the operator has read the pageserver's position.
+  // Take the furthest commit that is shown by the pageserver's position, or by the safekeepers' own reports (`told`). If the pageserver's
+  // position is unknown, it matters why:
+  // - `spec.pageservers` is not set. Ignore the safekeepers' reports. They would keep the replicas hollow until a rescue, and no rescue can
+  //   run without that setting.
+  // - The pageserver has not responded yet. Use the safekeepers' reports. A waiting compute starts as soon as the pageserver is back, and
+  //   could overwrite the lost commits before the operator has read the pageserver's position.
   const shown = ingested === undefined && !hasPageservers ? [] : [ingested?.highestLsn ?? INVALID_LSN, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
@@ -49,19 +49,19 @@ export function knownCommit({ commitLsn, peerHorizonLsn, compute }: ReplicaStatu
 }
 
 /**
- * Updates the baseline's `owedLsn`. `shownLsn` is an LSN that is known to be committed, but that no reported replica reaches. It is stored
- * as `owedLsn` if some member reports no replica, for example because that member is unreachable or has lost its disk. If the member
- * returns with a replica, even one from an old disk, that replica's WAL is compared with `owedLsn`. `owedLsn` is cleared once a replica
- * reaches it.
+ * Updates the baseline's `owedLsn`, a committed LSN that no replica is known to reach. Say that `shownLsn`, 0/400, is known to be
+ * committed, safekeepers 1 and 2 end at 0/300, and safekeeper 3 reports no replica, perhaps because it is unreachable. Then 0/400 is
+ * stored. If safekeeper 3 returns with a replica, even from an old disk, its WAL is compared with 0/400. The field is cleared once a
+ * replica reaches it.
  *
- * Storing the LSN as that member's own commit position would be wrong. The member would then count as hollow whenever it lacks the commit,
- * although a single member that lacks a commit may merely lag.
+ * It would be wrong to store 0/400 as the commit position of safekeeper 3. That replica would then count as hollow whenever it ends
+ * earlier, although a single member may merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnyUnseen = replicas.some(({ status }) => status === undefined);
   const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnyUnseen ? shownLsn : INVALID_LSN);
-  // Do not clear `owedLsn` because of a hollow replica on which a new compute may have overwritten the missing commits. Such a replica may
-  // reach `owedLsn` with different WAL.
+  // `owedLsn`, the end of the missing commits, is cleared once a replica reaches it. Ignore hollow replicas on which a new compute may have
+  // overwritten those commits: they may reach that LSN with different WAL.
   const counted = replicas.filter(
     ({ state, status }) => state !== 'Hollow' || status === undefined || unseenForkOf(known, status) === undefined,
   );
@@ -103,12 +103,12 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term from before the replicas lost their commits. The result is the baseline's term if a compute is streaming, and the baseline
- * knows of a commit that no replica reaches (`owedLsn`). Otherwise the result is undefined, and the caller uses the terms that are stored
- * for the replicas.
+ * The last term from before the replicas lost their commits, for the case that the terms stored for the replicas may be too new. Say that
+ * some members were unreachable, and elected a compute as soon as they returned. The operator has then read them only after the election,
+ * and has stored terms from after the loss.
  *
- * The replicas' stored terms are unreliable while a compute streams. Say that some members were unreachable, and elected the compute as
- * soon as they returned. The operator has then read those members only after the election, and has stored terms from after the loss.
+ * So if a compute is streaming, and a known commit is on no replica (`owedLsn`), the result is the baseline's term. In all other cases it
+ * is undefined, and the caller uses the replicas' stored terms.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;

@@ -5,19 +5,19 @@ import type { ReplicaStatus } from '../observation.ts';
 import { isUnheard, isWitness, type Replica } from './replica-state.ts';
 
 /**
- * Marks the witnesses as hollow if the last compute's term begins after the end of every remaining replica. Say that the term begins at
- * 0/400, and all replicas end at 0/300. The replicas that elected the compute had WAL up to 0/400, so that WAL was lost. Without witnesses,
- * no recovery begins, and so no fence is raised. A fence would make the compute panic, and the compute may have the last copy of some
- * commits.
+ * Detects lost WAL from the last election, and marks the replicas that look intact as hollow. Say that the last compute's term begins at
+ * 0/400, but all remaining replicas end at 0/300. The replicas that elected the compute had WAL up to 0/400, so that WAL was lost. Marking
+ * the replicas keeps a recovery from starting. A recovery would raise the term and so make the compute panic, and the compute may have the
+ * last copy of some commits.
  *
- * The rule applies even if no safekeeper reports a connected compute. A compute that cannot read the WAL which a replica needs drops its
- * connection at once, so the safekeeper hardly ever lists that compute.
+ * The rule applies even if no safekeeper reports a connected compute, because this compute is hardly ever listed. It cannot read the WAL
+ * that the replicas need, and so drops each connection at once.
  */
 export function judgeByElection(baseline: Baseline | undefined, replicas: readonly Replica[]): readonly Replica[] {
   const logs = replicas.flatMap(({ status }) => status ?? []);
   const elected = logs[0]?.termHistory?.at(-1);
-  // The rule is needed only if there are enough witnesses for a recovery. With fewer, the quorum is lost anyway, and only a person can
-  // allow a copy.
+  // This check exists to prevent a recovery, so skip it if too few replicas are intact for one. The quorum is then lost anyway, and only a
+  // person can allow a copy.
   const mayCopy = replicas.filter(isWitness).length >= witnessBound(replicas.length);
   if (elected === undefined || !mayCopy || replicas.some(isUnheard)) return replicas;
   // Require that every replica already has the compute's term. A replica that was read just before the election lacks that term, and may

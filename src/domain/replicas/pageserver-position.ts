@@ -19,10 +19,11 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
 }
 
 /**
- * Whether the replica must stay hollow until it is proven to continue the pageserver's history. Say that all replicas were behind the
- * pageserver, and a compute has since filled this replica past the pageserver's position. The compute's WAL may differ from the WAL that
- * was lost. The WAL counts as the same if the replica has the pageserver's last commit, or if every shard has advanced since the loss was
- * found.
+ * Whether the replica must stay hollow, because its WAL is not yet proven to continue the pageserver's WAL. Say that all replicas had lost
+ * WAL and were behind the pageserver, and a compute has since filled this replica past the pageserver's position. The compute's WAL may
+ * differ from the WAL that was lost. Either of these counts as proof that it is the same:
+ * - The replica has the pageserver's last commit.
+ * - Every shard of the pageserver has read more WAL since the loss was found.
  */
 export function awaitsPageserver(
   { id, status }: Replica,
@@ -44,10 +45,11 @@ export function awaitsPageserver(
 }
 
 /**
- * Whether the replica has to be proven to continue the pageserver's history. Proof is needed if the replica has commits after the
- * pageserver's position. Uncommitted WAL needs no proof, because the pageserver reads only committed WAL. Proof is also needed if the
- * replica's commits end exactly at the pageserver's position, but differ from the pageserver's. A replica that ends before the furthest
- * shard is left to `judgeByPageserver`.
+ * Whether the replica has commits that might conflict with the pageserver's WAL, so that it needs proof of having the same history. That is
+ * so in two cases:
+ * - The replica has commits after the pageserver's position. Uncommitted WAL does not count, because the pageserver never reads it.
+ * - The replica's commits end exactly at the pageserver's position, but differ from the pageserver's.
+ * A replica that is behind the furthest shard is handled by `judgeByPageserver` instead.
  */
 function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested): boolean {
   if (status.commitLsn === lowestLsn && differsFromPageserver(status)) return true;
@@ -55,9 +57,9 @@ function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested):
 }
 
 /**
- * Whether the pageserver may have appended this replica's WAL to WAL of another history, because the search for such a join (see
- * history/joined.ts) was inconclusive. {@link awaitsPageserver} cannot rule out a join. It trusts a replica if the replica has the
- * pageserver's last commit, or if the pageserver has advanced, and both are true after a join too.
+ * Whether the pageserver may have *joined* two histories, by appending this replica's WAL to WAL of a different history. True if the search
+ * for a join (see history/joined.ts) was inconclusive. {@link awaitsPageserver} would miss a join: it only checks that the replica has the
+ * pageserver's last commit, or that the pageserver has advanced, and both are true after a join too.
  */
 export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined): boolean {
   return ingested?.shortfall !== undefined && status?.sharedCommit?.join?.kind === 'Unknown';
@@ -77,8 +79,8 @@ function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undef
 }
 
 /**
- * Marks a witness as hollow until its WAL is proven to continue the pageserver's WAL. That proof is needed if a compute has sent the
- * witness its WAL again after a loss, or if a new compute may have overwritten commits on the witness.
+ * Marks a replica that looks intact as hollow, until its WAL is proven to continue the pageserver's WAL. The proof is needed in two cases:
+ * the replica had lost WAL and a compute has filled it again, or a new compute may have overwritten commits on the replica.
  */
 export function judgeByShortfall(
   baseline: Baseline | undefined,
@@ -110,8 +112,9 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
   const mayReach = ({ state, status }: Replica) =>
     status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
   const isAnyLeft = replicas.some(mayReach);
-  // Witnesses that are behind the pageserver may merely lag, as long as the other members are a majority that could have committed the WAL
-  // without them. Hollow replicas count toward that majority, because they may have had the WAL before they lost it.
+  // A replica that is behind the pageserver may merely lag, if the other members are a majority and so could have committed the WAL without
+  // it. So one intact replica of three may be behind, but not two. Hollow replicas count toward the majority, because they may have had the
+  // WAL before they lost it.
   if (isAnyLeft && replicas.filter(isWitness).filter(isBehind).length < witnessBound(replicas.length)) return replicas;
   return replicas.map((replica) => {
     const message = isWitness(replica) ? describeMisfit(replica.status, ingested) : undefined;
@@ -126,8 +129,9 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
  * timeline was created. Empty replicas are normal then, because a starting compute creates them before it writes.
  */
 function mayBeNew({ isUnwritten, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
-  // `isUnwritten` is undefined if the operator has restarted and has not read the pageserver yet. In that case rely on `shortfall`, the
-  // stored note that all replicas were once behind the pageserver. That note shows that the timeline is not new.
+  // `isUnwritten` says that the pageserver has read no WAL of this timeline yet. After a restart of the operator it is unknown, until the
+  // pageserver has responded. Meanwhile assume a new timeline, unless the operator has stored that all replicas were once behind the
+  // pageserver (`shortfall`).
   const hasNoWal = ({ status }: Replica) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN;
   return (isUnwritten ?? shortfall === undefined) && replicas.every(hasNoWal);
 }

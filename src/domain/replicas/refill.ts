@@ -35,10 +35,10 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
 }
 
 /**
- * Marks all replicas that look intact as hollow again, if every one of them was hollow at the previous read. This rule is for a timeline
- * whose members are unknown. The operator makes no baseline for such a timeline, so it may have only the replicas' earlier positions to
- * compare with. But after a rollback of all replicas, a compute may fill them up to those positions with different WAL. So reaching the
- * earlier positions does not prove that the lost WAL is back.
+ * For a timeline whose members are unknown: if all replicas that look intact now were hollow at the previous read, they stay hollow. Say
+ * that all replicas were rolled back from 0/400 to 0/300, and a compute has filled them up to 0/400 again. The new WAL may differ from the
+ * lost WAL. The operator may be unable to tell, because it makes no baseline (its record of the WAL's history) while the members are
+ * unknown.
  */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
@@ -82,8 +82,8 @@ export function planRefill(
   const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);
   const duringElection = isElectionUnderWay(witnesses);
   const refill: Refill = { recipient: hollow.id, fence, raised, duringElection, admits: undefined, message };
-  // Check that the witnesses really have the fence's term. The operator may have stored a fence without raising it on any member: it may
-  // have postponed the fence because an election was running, or it may have lost its network connection.
+  // Check that the intact replicas really have the fence's raised term. The operator may have stored a fence and then not sent it to any
+  // member, because an election was running or the network connection was lost.
   const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
   if (fence === input.fence && isRaised) {
     if (isWaiting && haveWalAfter(fence, witnesses)) {
@@ -92,27 +92,28 @@ export function planRefill(
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
-    // The fence is raised already. Wait one grace period for the compute to send the WAL, and then give up: if this fence has not helped,
-    // another one would not either. A new fence is raised only if `chooseFence` makes one, as it does after a restart of the hollow
-    // replica's safekeeper.
+    // The members' term has already been raised (the fence). Give the compute one grace period to send the missing WAL, and then give up:
+    // raising the term again would not help either. The term is raised again only if `chooseFence` cannot reuse this fence, for example
+    // after the hollow replica's safekeeper has restarted.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
-  // When the fence may be raised depends on whether the hollow replica can vote:
-  // - If it can vote, wait until every witness has all committed WAL, so that the election after the fence cannot lose a commit.
+  // Raising the members' term (the fence) forces an election. When that is safe depends on whether the hollow replica can vote:
+  // - If it can vote, wait until every intact replica has all committed WAL, so that the election cannot lose a commit.
   // - If it cannot vote (`isWaiting`), do not wait. On a busy timeline the wait would hardly ever end: the members are read one after
   //   another, and each read shows a later commit than the read before.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
-  // On a busy timeline, there may never be a read at which every witness has all committed WAL. So give up after a second grace period: a
-  // compute that keeps writing, and yet sends the replica nothing, will not send it the missing WAL later either.
+  // Stop waiting for the intact replicas to catch up after a second grace period. On a busy timeline, there may never be a read at which
+  // they all have every commit. And if the compute has kept writing for that long without sending the hollow replica anything, it will not
+  // do so later either.
   if (!(isWaiting || areLevel)) return unchangedForMs(input, hollow) < 2 * gracePeriodOf(input) ? alarm : undefined;
   return interruption(input, members, replicas, hollow) === undefined ? { kind: 'Fence', refill } : alarm;
 }
 
 /**
  * Whether a connected compute can send the hollow replica its missing WAL. That is impossible if the replica contains commits of another
- * history, because a safekeeper never truncates committed WAL. It is also impossible if the replica's last WAL has a higher term than any
- * witness's. That replica would win the election after a fence, and its WAL would replace the witnesses' WAL.
+ * history, because a safekeeper never truncates committed WAL. It is also ruled out if the replica's last WAL has a higher term than that
+ * of every intact replica. The hollow replica would then win the next election, and its WAL would replace theirs.
  */
 function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): boolean {
   if (status === undefined || !witnesses.some(isConnected)) return false;
@@ -133,9 +134,10 @@ function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
 }
 
 /**
- * Whether every witness has WAL from a compute that was elected after the fence. If so, each witness has all WAL that the lost replica had
- * acknowledged. Later commits reach all witnesses too: the hollow replica that took the lost one's place acknowledges nothing, and so
- * cannot be part of a commit's majority.
+ * Whether every intact replica has WAL from a compute that was elected after the members' term was raised (the fence). If so, no commit
+ * depends on the lost replica any more:
+ * - Each intact replica has all WAL that the lost replica had acknowledged.
+ * - Later commits reach all intact replicas too, because the empty replica in the lost one's place acknowledges nothing.
  */
 function haveWalAfter(fence: Fence, witnesses: readonly Witness[]): boolean {
   return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);

@@ -41,8 +41,9 @@ export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
 }
 
 /**
- * Whether the repair raises a fence while a compute is connected. Two kinds of repair raise no fence: the restart for a stuck replica,
- * which needs no copy, and the copy of the last intact replica while a compute streams to that replica.
+ * Whether the repair would interrupt a connected compute, by raising the members' term. Two kinds of repair leave the term alone:
+ * - The restart for a stuck replica, which needs no copy.
+ * - The copy of the last intact replica while a compute streams to that replica.
  */
 export function interruptsCompute(planned: Planned): boolean {
   const { plan, members, replicas } = planned;

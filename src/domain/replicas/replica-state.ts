@@ -11,8 +11,8 @@ export interface Replica {
   readonly id: SafekeeperId;
   readonly state: ReplicaStateKind;
   /**
-   * The replica's status, if it returned one. It is kept for hollow and damaged replicas too, because a fence has to be higher than their
-   * terms as well.
+   * The replica's status, if it returned one. It is kept for hollow and damaged replicas too, because a recovery has to choose a new term
+   * above the terms of all replicas, including these.
    */
   readonly status: ReplicaStatus | undefined;
   /** A message that says why the replica is not `Present`; empty if it is. */
@@ -86,8 +86,9 @@ function judge(
       const { status } = answer;
       const firstOf = (peer: SafekeeperId) => observation.get(peer)?.firstStatus ?? statusOf(observation, peer);
       const peers = members.flatMap((peer) => (peer === id ? [] : (firstOf(peer) ?? [])));
-      // Compare the replica with its own `peer_horizon_lsn` too. A compute or the storage broker may have told the replica how
-      // far its WAL once reached. The peers' values are not enough, because peers forget them when they restart.
+      // A replica has lost WAL if it ends before `peer_horizon_lsn`, the LSN that all members once reached. Check the replica's own value
+      // of that LSN as well as its peers' values, because peers forget theirs when they restart. The replica may have learned the value
+      // from a compute or the storage broker.
       const hollow = hollowness(status, [...peers, status]) ?? regression(status, recorded.get(id));
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);

@@ -16,9 +16,9 @@ import type { Replica } from './replica-state.ts';
 export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
   const answer = input.observation.get(id)?.answer;
   if (answer?.kind !== 'NotFound' || answer.seal === undefined) return undefined;
-  // `restore` learns from the pod's roster that a person has accepted a loss. If the seal is `Unmanaged`, the pod has no roster, so a
-  // restart would not help, and a person has to remove the seal. So plan no restart. The operator tries a pull instead, which is its only
-  // way to find out whether the seal was removed.
+  // Plan no restart if the copy needs a person's consent to a loss, and the seal is `Unmanaged`. Such a pod lacks the roster annotation by
+  // which the operator would pass the consent to `restore`, so a person has to remove the seal instead. The operator tries a pull
+  // meanwhile, because that is its only way to find out whether the seal is gone.
   if (answer.seal === 'Unmanaged' && acceptedLoss !== undefined) return undefined;
   const repair = { id, acceptedLoss };
   const message = `The replica of safekeeper ${id} is sealed, and can be restored now.`;

@@ -8,8 +8,8 @@ import { type RecoveryMemory, unmovedForMs } from '../recovery/recovery-memory.t
 import { READ_SKEW_BYTES, type Witness } from './replica-state.ts';
 
 /**
- * The witnesses that cannot acknowledge new commits now. Either the witness has not caught up, or a compute streams to other members but
- * not to this witness. For example, a pod that has just returned gets no WAL until the compute has resolved the pod's DNS name again.
+ * The intact replicas that cannot acknowledge new commits now: they have not caught up, or the compute streams only to other members. For
+ * example, a pod that has just returned gets no WAL until the compute has resolved the pod's DNS name again.
  */
 export function findDetached(
   witnesses: readonly Witness[],
@@ -25,9 +25,10 @@ export function findDetached(
 }
 
 /**
- * Finds a witness that gets no WAL, and so blocks the restart of another member. `others` are all witnesses except the member that is to
- * restart. Returns a witness that has long received no WAL from the running compute, if the rest of `others` are too few for a majority.
- * Commits would then stop during the restart. Waiting does not help, because the compute may not even know that witness.
+ * Finds a member that blocks another member's restart, because the running compute has sent it no WAL for a long time. Say that safekeeper
+ * 3 is to restart, so that `others`, the remaining intact replicas, are 1 and 2. If 2 gets no WAL, commits would stop during the restart,
+ * so 2 is returned. Waiting does not help, because the compute may not even know safekeeper 2. Undefined if the rest of `others` are a
+ * majority.
  */
 export function findLongDetached(
   { observation, memory, policy, nowMs }: Pick<PlanInput, 'observation' | 'memory' | 'policy' | 'nowMs'>,

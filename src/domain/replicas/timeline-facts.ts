@@ -27,7 +27,7 @@ export interface MemberFacts {
   readonly members: Ids;
   /** The list of members from the last time that every member had a replica. */
   readonly membersWhenWhole: Ids;
-  /** Safekeepers that have had a replica, or may have had one, at any time since the timeline last had all its replicas. */
+  /** Safekeepers that have had a replica, or may have had one, at some point since the last time that no replica was missing. */
   readonly holders: Ids;
   /** Whether the timeline has a membership configuration. */
   readonly isConfigured: boolean;
@@ -38,19 +38,20 @@ export interface MemberFacts {
    */
   readonly isDeletedAtController: boolean;
   /**
-   * Whether a rescue with seeds is planned or under way. Members that such a rescue has excluded respond "deleted", which then
-   * does not mean that the timeline was deleted.
+   * Whether a rescue that creates new replicas without WAL (seeds) is planned or under way. Such a rescue first removes the old replicas.
+   * Their safekeepers then respond "deleted", although the timeline was not deleted.
    */
   readonly needsSeeds: boolean;
   /**
-   * Whether a rescue with seeds has begun and not ended. The rescue's own state says that too, but that state is lost if somebody deletes
-   * the SafekeeperTimeline. The operator still needs the fact then, because the members that the rescue has excluded go on responding
-   * "deleted".
+   * Whether a rescue that creates new replicas without WAL (seeds) has begun and not ended. This repeats what `status.rescue` says, in case
+   * somebody deletes the SafekeeperTimeline in the middle of the rescue. The operator must still know then that a member's response
+   * "deleted" comes from the rescue, which has removed that member's replica.
    */
   readonly isHalfSeeded: boolean;
   /**
-   * Whether outdated replicas could have elected a new compute at any time since the timeline last had a quorum. The fact is stored because
-   * the operator may never see such a compute, which can keep running even after the outdated replicas are lost too.
+   * Whether a compute may have been elected by replicas that lack commits, at some point since the timeline last had a quorum. The operator
+   * stores this possibility, because it may never see that compute. The compute can keep running even after the replicas that elected it
+   * are lost.
    */
   readonly hadOutdatedVoters: boolean;
   /** The members whose replica was last seen to be hollow. Likewise, `damaged` lists those whose replica was last seen to be damaged. */
@@ -152,8 +153,9 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /**
- * See `MemberFacts.hadOutdatedVoters`. The fact is cleared only when enough witnesses have WAL. A rescue's seeds, which have no WAL, do not
- * clear it, because a compute that the outdated replicas have elected can connect to the seeds long after the rescue has ended.
+ * Whether a compute may have been elected by replicas that lack commits (see `MemberFacts.hadOutdatedVoters`). Once true, the result stays
+ * true until enough intact replicas have WAL again. The empty replicas that a rescue creates do not count for that, because such a compute
+ * can still connect to them long after the rescue has ended.
  */
 function hadOutdatedVoters(before: MemberFacts, members: Planned['members'], replicas: readonly Replica[]): boolean {
   if (members === undefined) return before.hadOutdatedVoters;
@@ -225,12 +227,12 @@ export function learnPositions(
 }
 
 /**
- * The position to store for a hollow replica: the position from before the replica became hollow. The next read is compared with the stored
- * position. So if the current, lower position were stored, the replica would look healthy at the next read.
+ * The position to store for a hollow replica: the one from before it lost WAL. If its current, lower position were stored, the replica
+ * would look healthy at the next read, which compares it with the stored position.
  *
- * There is one exception. If Neon has switched to a new history, all replicas of that history count as hollow until a person's decision is
- * carried out. A compute may commit on them meanwhile, so their stored commit position is raised with those commits. `restore` needs that
- * position to notice if such a replica is rolled back.
+ * One exception raises the stored commit position. After Neon has switched to a new history of WAL, the replicas of that history count as
+ * hollow until a person's decision is carried out. A compute may commit on them meanwhile. These commits are stored, so that `restore`
+ * notices if such a replica is rolled back.
  */
 function positionOfHollow(known: RecordedReplica, log: Log, baseline: Baseline | undefined): RecordedReplica {
   if (baseline?.replacedBytes === undefined || !hasWal(log)) return known;
@@ -330,8 +332,8 @@ export function isExplained({ baseline, replicas }: Positions, ingested: Ingeste
 }
 
 /**
- * Whether the commit position that is stored for a lost replica lies within the timeline's current history. If so, the member must come
- * back with those commits. If it comes back with an old disk that lacks them, the replica is hollow, and not merely lagging.
+ * Whether a member that has lost its replica must come back with all commits that it had before. It must if those commits belong to the
+ * timeline's current history. If the member then returns with an old disk that lacks them, its replica is hollow, and not merely lagging.
  */
 function isOwed(
   position: KnownPosition,

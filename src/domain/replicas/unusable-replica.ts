@@ -84,9 +84,10 @@ function repairOf(
 }
 
 /**
- * Whether the hollow replica's safekeeper may be missing from the compute's list of safekeepers. A repair does not help then. The compute
- * advances `peer_horizon_lsn` without waiting for that safekeeper, so at the next commit the new copy ends before `peer_horizon_lsn`, and
- * looks hollow again. This is checked only without generations, because with generations the membership configuration names the members.
+ * Whether the compute may be leaving out the hollow replica's safekeeper, because its list of safekeepers omits it. A repair does not help
+ * then: the new copy gets no WAL, and looks hollow again at the next commit. That is because the compute advances `peer_horizon_lsn`, the
+ * LSN that all members are supposed to have, without waiting for this safekeeper. A timeline with generations is not checked, because its
+ * membership configuration names the members.
  */
 function leftOut(
   hollow: Replica,

@@ -12,8 +12,9 @@ import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 // history" in docs/internals/histories.md).
 
 /**
- * Why the replica must not vote, if the baseline shows it to be outdated. Peers are not asked, and cannot overrule the
- * baseline. `members` is undefined while the operator does not know them.
+ * Says why a stopped safekeeper's replica must not vote, if it is outdated compared with the history that the operator has stored
+ * (`baseline`). The stored history alone decides, and peers are not asked. `members` is undefined while the operator does not know the
+ * timeline's members.
  */
 export function whyOutdated(
   own: Log,
@@ -21,25 +22,25 @@ export function whyOutdated(
   { baseline, replicas }: Positions,
   members: readonly SafekeeperId[] | undefined,
 ): string | undefined {
-  // Ignore the baseline if the replica's WAL begins later than the baseline. In that case a rescue or a compute has created the timeline
-  // again after the roster was written, and the pageserver reads the new history.
+  // If the replica's WAL begins later than the stored history (`baseline`), it is the stored history that is out of date, so ignore it. A
+  // rescue or a compute has created the timeline again since the operator last informed this pod, and the pageserver reads the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const commitLsn = committedOn(replicas.get(id), baseline) ?? INVALID_LSN;
-  // Do not report the replica as outdated if it has commits that conflict with the baseline, and the baseline's history has the later term
-  // or would win an election. The replica has to stay in place, so that the operator sees the conflict. Its vote does no more harm than the
-  // vote of a replica that lags.
+  // Leave the replica in place if it has commits that conflict with the stored history (`baseline`), so that the operator sees the
+  // conflict. Do so only if the stored history has the later term, or would win an election. The replica's vote then does no more harm than
+  // the vote of a replica that lags.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
   // During a rescue, even a replica that merely lags must not vote. Too few members have the history that the rescue keeps, so two lagging
   // replicas could elect a compute that lacks part of that history.
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks some of the WAL that a rescue has chosen to keep';
-  // The replica has lost commits if it ends before the commit position that is stored for this member. That position can lie after the
-  // baseline's end, for example at a rescue's seed.
+  // The replica has lost commits if it ends before `commitLsn`, the commit position that the operator has stored for this member. That
+  // position can lie after the end of the stored history (`baseline`), for example if a rescue has created the replica at a later LSN.
   //
-  // There is one exception. If one history has replaced another, the stored position may still belong to the old history. So a replica that
-  // has all of the new history is accepted. A replica with only part of the new history is not exempt: it may merely lag, but it may also
-  // have been rolled back.
+  // There is one exception. After Neon has switched to a new history, `commitLsn` may still belong to the old one. So a replica that has
+  // all of the new history is accepted. Having only a part is not enough: such a replica may merely lag, but it may also have been rolled
+  // back.
   const hasNewHistory =
     baseline.replacedBytes !== undefined && baseline.conflict === undefined && own.flushLsn >= baseline.endLsn;
   const hasLost = own.flushLsn < commitLsn && !hasNewHistory;
@@ -54,14 +55,15 @@ export function whyOutdated(
 /**
  * Whether a replica that `restore` has sealed as outdated is now the best replica left, after a person has accepted that commits are lost.
  * Two conditions must hold:
- * - The sealed replica has more of the baseline's history than the rescue's seed, and more than every peer.
+ * - The sealed replica has more of the stored history (`baseline`) than every peer, and ends after the LSN at which the rescue's new, empty
+ *   replica (`seed`) would begin.
  * - No peer has gone on with another history.
  */
 export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
   if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;
   if (own.flushLsn <= maxLsn(seed?.lsn ?? INVALID_LSN, seed?.relayUntilLsn ?? INVALID_LSN)) return false;
-  // If a compute was elected on the rescue's seeds, another history has begun, even if that compute has written nothing
-  // yet.
+  // If a compute was elected on the empty replicas that the rescue has created, a new history has begun, even if that compute has written
+  // nothing yet. The sealed replica then no longer counts as the best one.
   if (seed !== undefined && answersOf(peers).some(({ status }) => !hasWal(status) && hasGoneOn(status, seed)))
     return false;
   const whole = historyOf({ ...own, commitLsn: own.flushLsn });

@@ -13,8 +13,8 @@ import type { Observation } from '../observation.ts';
  *
  * There are two exceptions, in which the timeline is restored all the same:
  * - A compute still uses the timeline. The compute would create an empty replica here, and that replica could vote.
- * - The operator last said that the timeline should exist (`isWanted`), and a peer has a replica. A rescue may have begun in the meantime,
- *   and excluded some peers. An excluded peer responds "deleted" too.
+ * - The operator last said that the timeline should exist (`isWanted`), and some peer has a replica. The response "deleted" may then come
+ *   from a peer whose replica a rescue has just removed.
  */
 export function isLeftover(
   observation: Observation,

@@ -1,4 +1,5 @@
-// "Starts in pods" in docs/internals/starts.md: which id a pod's safekeeper has, and whether its roster can be trusted.
+// Decides which id a pod's safekeeper has, and whether the pod's *roster* can be trusted. The roster is the annotation in which the
+// operator tells `restore` the safekeeper's id, peers and timelines ("Starts in pods" in docs/internals/starts.md).
 
 /** The fields of a roster that say which pod it was written for. */
 export interface RosterAddress {
@@ -39,9 +40,10 @@ export type PodStartPlan =
  */
 const NEW_CLUSTER_GRACE_MS = 5_000;
 /**
- * How long `restore` waits for an up-to-date roster in the two cases in which it can go on without one. If the disk has timelines, the
- * safekeeper can start without its peers. If an outdated roster has the peers' DNS names, `restore` can reach the peers by those names. The
- * wait is short, because the operator may be down.
+ * How long `restore` waits for the operator to update the pod's roster (the annotation that names its peers). The wait is short, because
+ * the operator may be down. The limit applies only if `restore` can go on without the update:
+ * - The disk has timelines, so the safekeeper can start without its peers.
+ * - The outdated roster has the peers' DNS names, by which `restore` can still reach them.
  */
 export const ROSTER_TIMEOUT_MS = 5_000;
 

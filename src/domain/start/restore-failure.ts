@@ -35,17 +35,17 @@ export function isLasting({ reason }: Pick<RestoreFailure, 'reason'>): boolean {
 }
 
 /**
- * Whether `restore` would fail in the same way after a restart of the pod, until a person has changed something. For a refused token this
- * is assumed only after the second failure. The first failure may be due to a rotation of keys. A peer then refuses the token only for a
- * while, and a restart can help, because the new pod reads the token's Secret again.
+ * Whether `restore` would fail in the same way after a restart of the pod, until a person has changed something. A refused token counts
+ * only from the second failure on. The first refusal may be temporary, while keys are being rotated. A restart can help then, because the
+ * new pod reads the token's Secret again.
  */
 export function wouldFailAgain(failure: Pick<RestoreFailure, 'reason' | 'wasSealed'>): boolean {
   return isLasting(failure) && (failure.reason !== 'CredentialsInvalid' || failure.wasSealed === true);
 }
 
 /**
- * Whether all of `names` (as `tenant/timeline`) may be among the failed timelines. That cannot always be known, because
- * the failure names only the first few.
+ * Whether `restore` may have failed for every timeline in `names` (each given as `tenant/timeline`). The failure lists only the first few
+ * failed timelines, and counts the rest. So a timeline that is not listed is assumed to be one of the rest, as far as their number allows.
  */
 export function covers({ count, timelines }: RestoreFailure, names: readonly string[]): boolean {
   const unnamed = names.filter((name) => !timelines.some((id) => name.endsWith(`/${id}`)));

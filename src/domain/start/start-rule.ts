@@ -47,11 +47,11 @@ export function mustSeal(
     // to repair all members at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
-    // Do not seal if `spec.recovery.fencing` delays the copy until no compute is connected. That wait can last for hours. Also, the other
-    // members' WAL files are checked only after the wait, so it is still unknown whether a good copy exists.
-    //
-    // Do not seal either if all members respond, but `restore` has waited in vain for the storage controller, or for the check of the
-    // members' WAL files. In that case too, it is unknown whether a good copy can replace this replica.
+    // Do not seal the replica while it is unknown whether a good copy can replace it. That is unknown in two cases:
+    // - `spec.recovery.fencing` delays the copy until no compute is connected (`WaitingForCompute`). That can take hours, and the other
+    //   members' WAL files are checked only afterwards.
+    // - All members respond, but `restore` has waited in vain for the storage controller, or for the check of the members' WAL files
+    //   (`isUnchecked`).
     const isUnchecked = refusal === 'WaitingForWitnesses' && !others.includes('Unreachable');
     return isManaged && canBeReplaced && !isUnchecked && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
@@ -59,9 +59,9 @@ export function mustSeal(
   // timeline again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
-  // With generations, a missing timeline is sealed only if other members may have lost it too. Without a seal, a compute may create the
-  // replica again, empty. But that empty replica lacks the membership configuration, so its vote can elect a compute only together with the
-  // vote of a second empty replica.
+  // With membership generations, a missing timeline is sealed only if other members may have lost it too. A seal keeps a compute from
+  // creating the replica again, empty. With generations, one empty replica is harmless, because it lacks the membership configuration. It
+  // takes two empty replicas to elect a compute.
   // - After a single loss there is no second empty replica, so no seal is needed. A seal would even have a cost: the operator can pull a
   //   missing replica, but has to restart the pod to replace a sealed one.
   // - After a lost quorum a seal is always needed. There may be two empty replicas, and the operator copies no replica until a person
