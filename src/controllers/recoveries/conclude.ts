@@ -42,7 +42,7 @@ export type RecoveryResult =
       readonly kind: 'Failed';
       readonly reason: Reason;
       readonly message: string;
-      /** Set if the restored replica could not be verified. The replica counts as complete only once it reaches this position. */
+      /** The WAL position that the new copy must reach before it counts as complete. Set if the copy could not be verified. */
       readonly promised?: RecordedReplica;
     };
 
@@ -168,9 +168,10 @@ async function verify(
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
-    // Make sure that later reads treat this replica as incomplete. For that, store a required position at least one byte past the replica's
-    // current end, in the replica's own last term. It is not enough to require the LSN that the copy should have reached. The replica may
-    // already be past that LSN, and still be incomplete because its WAL ends in an older term.
+    // The copy has failed verification, so later reconciles must see it as incomplete. They compare its end with the position that is
+    // stored here, so store a position that the copy has not reached: at least one byte past its end, in its own last term. The LSN that
+    // the pull was meant to reach would not always do. For example, a copy that ends at 0/500 in term 4 is past 0/400, but is incomplete if
+    // it should have reached 0/400 in term 5.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',

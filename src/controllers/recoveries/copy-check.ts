@@ -16,8 +16,8 @@ import type { Copied, RecoveryResult } from './conclude.ts';
 import type { Observer } from './replica-reads.ts';
 import { MENTIONS } from '../../domain/advice.ts';
 
-// A safekeeper does not verify the WAL that it pulls. So the operator compares the witnesses' WAL before the pull, and reads the new copy
-// back afterwards.
+// A safekeeper does not verify the WAL that it copies from another safekeeper. So before the copy, the operator compares the WAL of the
+// intact replicas (the witnesses) with each other. After the copy, it reads the new replica's WAL back.
 
 export type Failed = Extract<RecoveryResult, { kind: 'Failed' }>;
 
@@ -71,8 +71,9 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
 }
 
 /**
- * Refuses a donor whose WAL may be damaged, because a pull copies all WAL from that single donor. Only `restore` can combine several
- * witnesses, by taking each WAL record from a witness on which the record is intact.
+ * Returns a failure if the WAL on the donor (the safekeeper that would send the copy) may be damaged. A pull takes all WAL from one
+ * safekeeper, and would copy the damage too. The failure's message advises `restore`, which can take each WAL record from whichever member
+ * has it intact.
  */
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
@@ -82,8 +83,8 @@ export function refuseDonor({ comparisons, intent }: Compared, donor: Safekeeper
 }
 
 /**
- * Marks a new replica as damaged if its WAL differs from its donor's. If the replica does not respond now, the periodic
- * check of WAL files finds any damage later.
+ * Reads the new replica's WAL back after a pull. If that WAL differs from the WAL that it was copied from, marks the replica as damaged and
+ * returns a failure. If the safekeeper does not respond, the copy is accepted, and the periodic check of WAL files finds any damage later.
  */
 export async function refuseCopy(
   order: Compared,
@@ -109,8 +110,8 @@ export async function refuseCopy(
 }
 
 /**
- * Reports a witness as damaged if the comparison found wrong bytes in its WAL. Call this function only after the new copy was verified.
- * Until then the recovery needs that witness, and a damaged replica would no longer count as one.
+ * Marks one of the old replicas as damaged if the comparison before the pull found wrong bytes in its WAL. Call this function only after
+ * the new copy was verified. A recovery needs a minimum number of intact replicas, and marking one earlier could leave too few.
  */
 function markSuspect({ comparisons, tracking }: Compared): void {
   const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));
@@ -124,8 +125,9 @@ async function readBack(
 ): Promise<DiskEvidence | undefined> {
   const client = cluster.safekeepers.get(copy.recipient)?.client;
   if (client === undefined) return undefined;
-  // If the donor took part in no comparison, the donor's replica is offloaded. A pull then copies the WAL from one place in remote storage
-  // to another, and the safekeeper reports no error if that fails. So check that the recipient's segments exist.
+  // If the donor's WAL was not compared before the pull, the donor has that WAL only in remote storage (it is offloaded). The pull has then
+  // copied the WAL within remote storage, and a safekeeper reports no error if such a copy fails. So check that the new replica's segments
+  // exist.
   if (comparisons.every(({ digests }) => !digests.has(copy.donor))) {
     const evidence = await readDisk(client, timeline, signal, true);
     return evidence.kind === 'Missing' ? evidence : undefined;

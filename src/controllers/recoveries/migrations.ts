@@ -58,8 +58,8 @@ export class Migrations {
   private readonly options: MigrationsOptions;
   private readonly running = new Set<ObjectKey>();
   /**
-   * The timelines that wait for their turn, in order of arrival. `begun` has those whose migration is already half done, and `waiting` has
-   * the others.
+   * Two queues of timelines that wait to be migrated, each in order of arrival. `begun` has the timelines whose migration is already half
+   * done, and `waiting` has the others.
    */
   private readonly begun = new Set<ObjectKey>();
   private readonly waiting = new Set<ObjectKey>();
@@ -169,8 +169,8 @@ export class Migrations {
     this.running.add(key);
     this.objections.delete(key);
     const isRepeated = this.isConfirmed(key, migration.target);
-    // Forget which members the storage controller last confirmed. That old confirmation may name the same members as this request, and the
-    // new migration would then look finished already.
+    // Forget the member list that the storage controller reported after this timeline's last migration. If the new migration has the same
+    // list as its target, the old report would make the new migration look finished before it has run.
     this.confirmed.delete(key);
     void this.run(key, timeline, { ...migration, isRepeated }, areReachable).finally(() => {
       this.running.delete(key);
@@ -220,9 +220,9 @@ export class Migrations {
       if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
       else await this.migrate(timeline, target, request.signal);
       this.markReachable();
-      // `isRepeated` means that the controller had already reported success for these members, but the replicas still listed other members.
-      // Count that as a failure. If the replicas do list the new members this time, the next reconcile forgets both the migration and this
-      // failure.
+      // The storage controller has reported success. If it had already done so for the same members (`isRepeated`), the earlier request has
+      // evidently not changed the replicas, so count a failure. If this request did change them, the next reconcile sees that no migration
+      // is needed, and forgets the failure.
       if (isRepeated) this.fail(key, kind, NO_EFFECT);
       else this.failures.delete(key);
       this.confirmed.set(key, setKey([target]));
@@ -286,9 +286,8 @@ export class Migrations {
   }
 
   /**
-   * Sends the migration request. The storage controller may already be migrating the timeline to the same safekeepers, listed in another
-   * order. The controller treats such a request as a different migration, and refuses it. In that case the request is repeated with the
-   * controller's order.
+   * Sends the migration request. The storage controller refuses a request for safekeepers 1, 2, 4 if it is already migrating the timeline
+   * to 4, 1, 2, because it compares the lists in order. In that case the request is sent again with the controller's order.
    */
   private async migrate(
     timeline: TenantTimelineId,

@@ -62,9 +62,11 @@ export async function pull(
 }
 
 /**
- * Creates the replica of a timeline that never had a compute. A pull cannot do that, because the donor has no WAL file and so cannot send a
- * snapshot. Returns undefined if the donor has received WAL by now. The new replica's term is raised in a second request, and the replica
- * could vote between the two requests. That is safe, because a compute also needs the vote of a witness, and the witnesses are fenced.
+ * Creates an empty replica on the recipient, for a timeline on which no compute has ever run. Such a timeline cannot be pulled, because the
+ * donor has no WAL file to send. Returns undefined if the donor has received WAL by now.
+ *
+ * One request creates the replica, and a second one raises its term. In between, the replica could vote for a compute with an old term.
+ * That is safe: the compute also needs the vote of one of the intact replicas, whose terms the recovery has already raised.
  */
 export async function createUnwritten(
   { timeline, intent }: PullOrder,

@@ -49,7 +49,7 @@ export type RecoveryPhase = 'Pulling' | 'Verifying';
 /** Receives the progress of a recovery. */
 export interface RecoveryProgress {
   phase: RecoveryPhase;
-  /** The donor chosen by the final read, which may differ from the planned one. */
+  /** The safekeeper that sends the copy. It is chosen right before the pull, and may differ from the one in the plan. */
   chosenDonor: SafekeeperId | undefined;
   /** Bytes that have arrived at the recipient, if it reports them. */
   bytesDone: number | undefined;
@@ -151,9 +151,10 @@ async function hasDonorTermChanged(
 }
 
 /**
- * Adds a short cache to `objection`, the function that asks the API server whether the SafekeeperCluster and the SafekeeperTimeline still
- * allow the recovery. Only the answer "allowed" is cached. The cache lets a recovery ask in advance, while it is queued for its pull.
- * Asking only at the front of the queue would delay the recoveries that come next.
+ * Wraps `objection`, the function that asks the API server whether the SafekeeperCluster and the SafekeeperTimeline still allow the
+ * recovery. The wrapper remembers the answer "allowed" for `CURRENT_MS`, and never remembers a refusal. So a recovery that has asked just
+ * before it queued for its pull need not ask again at the front of the queue, where waiting for the API server would hold up other
+ * recoveries.
  */
 function cachedPermission(
   objection: RecoveryOrder['objection'],
@@ -187,7 +188,10 @@ async function withTimeout<Value>(
 
 interface Ready {
   readonly turn: Turn;
-  /** When the recipient's replica was lost. This is the value that the operator knew when it raised the fence. */
+  /**
+   * Since when the recipient's replica has been lost, as noted before the fence was raised. If that time has changed by the pull, the
+   * replica's state has changed, and the recovery is discarded.
+   */
   readonly lostSinceMs: number | undefined;
   readonly raisedAtMs: number;
 }
@@ -257,8 +261,8 @@ async function takeFinalRead(
 }
 
 /**
- * Checks whether the replaced safekeepers are still running. Recoveries share one request to each of these safekeepers, because a request
- * to a vanished node lasts until it times out.
+ * Checks whether the timeline's former members, which were replaced by other safekeepers, are still running. Concurrent recoveries share
+ * one request to each former member, because its machine may be gone, and every request then lasts until its timeout.
  */
 async function askFormer(
   { cluster, clock }: RecoveryOrder,

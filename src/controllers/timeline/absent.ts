@@ -23,9 +23,11 @@ export function outcomeIfAbsent(
   const { cluster, record, timeline, object, status, tracking, settings, clock } = context;
   const grace = { nowMs: clock.monotonicMs(), gracePeriodMs: settings.gracePeriodMs };
   if (plan.reason !== 'TimelineDeleted') {
-    // Decide whether a safekeeper once had this timeline, which would show that the ids in the SafekeeperTimeline are not mistyped. A seal
-    // (the placeholder that `restore` leaves) confirms only the timeline id, because pods report seals without a tenant id. So rely on a
-    // seal only if the spec names no pageserver that could confirm both ids.
+    // `wasListed` says that a safekeeper once had this timeline, so the ids in the SafekeeperTimeline are not mistyped. There are two signs
+    // of that:
+    // - The operator created the SafekeeperTimeline itself.
+    // - A pod reports a seal (the placeholder that `restore` leaves) with this timeline id. That report has no tenant id, so it is used
+    //   only if the spec names no pageserver, which could confirm both ids.
     const wasListed =
       isMadeByInventory(object?.metadata.labels) || (cluster.pageservers === undefined && isSealed(context));
     const exists = isNamed(context) || cluster.pageservers?.positions.ingested(timeline) !== undefined;
@@ -46,9 +48,10 @@ export function outcomeIfAbsent(
 
 /**
  * Whether the timeline was once on the safekeepers, although the operator has no memory of seeing it there. That happens if the
- * SafekeeperTimeline of a lost timeline is deleted and applied again. It is not enough that the pageserver has the timeline, because a
- * timeline on which no compute has run yet is on the pageserver too. So the result is true only if a pod also reports a seal for the
- * timeline, or if a rescue is under way.
+ * SafekeeperTimeline of a lost timeline is deleted and applied again. Either of these counts as proof:
+ * - A rescue of the timeline is under way.
+ * - The pageserver has the timeline, and a pod reports a seal for it (the placeholder that `restore` leaves for a missing replica). The
+ *   pageserver alone proves nothing, because it also has timelines on which no compute has run yet.
  */
 export function wasForgotten(context: ReconcileContext): boolean {
   const { cluster, record, timeline, rescue } = context;

@@ -20,7 +20,10 @@ import type { Judged, ReconcileContext } from './steps.ts';
 export interface Told {
   readonly outcome: Outcome;
   readonly advice?: Advice | undefined;
-  /** Another way out, in case `advice` cannot be followed. The message omits this alternative, for lack of room for a second command. */
+  /**
+   * A second fix, for a person who cannot follow `advice`. It appears only in `status.alternative`, because the message has no room for a
+   * second command.
+   */
   readonly alternative?: Alternative | undefined;
 }
 
@@ -36,8 +39,8 @@ export function addressOfObject({ metadata, spec }: SafekeeperTimeline): Address
 }
 
 /**
- * Appends the next step to the outcome's message. If the result would be too long, the message is cut, and the advice
- * stays complete. `facts` is never called for a healthy timeline.
+ * Appends advice on what a person should do next to the outcome's message. A long message is shortened to make room, but the advice never
+ * is. `facts` collects the input for the advice, and is called only if the timeline has a problem.
  */
 export function tell(outcome: Outcome, address: Address, facts: () => Facts = () => ({})): Told {
   if (outcome.kind !== 'Wait' && outcome.kind !== 'Blocked' && outcome.kind !== 'Problem') return { outcome };
@@ -94,9 +97,9 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
 }
 
 /**
- * If a pod may not be restarted, the status can advise a person to repair the replica inside the running pod. This advice appears only
- * after the timeline has been not Ready for this long, because the restart may still become allowed. For example, the operator may first
- * repair the replicas on another safekeeper.
+ * How long a timeline must have been not Ready before its status advises repairing a replica by hand, inside the running pod. That advice
+ * is for pods that may not be restarted. It is delayed because the restart may soon become allowed, for example once the operator has
+ * repaired the replicas on another safekeeper.
  */
 const PATIENCE_MS = 3 * 60_000;
 
@@ -106,8 +109,8 @@ function hasLasted({ status, clock }: ReconcileContext): boolean {
 }
 
 /**
- * The timeline's members that are listed as replaced in `spec.replace`. Undefined if the remaining members still form a majority, or if the
- * timeline has no membership generations.
+ * If `spec.replace` names at least half of the timeline's members, returns those members. The remaining members are then too few for a
+ * majority. Always undefined for a timeline without membership generations.
  */
 export function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[] | undefined {
   const { members, isConfigured } = record.memberFacts;

@@ -21,9 +21,9 @@ export async function askAfterRestart(
   for (const id of reads.keys()) {
     const { backoff } = repairOutlooks.of(id);
     if (backoff === undefined || backoff.result === 'Succeeded') continue;
-    // Ask the storage controller about a sealed replica even if the pod's last repair did not include this timeline. The repair may have
-    // skipped the timeline because it is deleted or has other members. Every reconcile must get that answer from the storage controller
-    // again, to know that the replica must not be repaired.
+    // A sealed replica is only a placeholder that waits for a copy. The pod's last repair may have skipped that copy because the timeline
+    // is deleted or has moved to other safekeepers. The operator then must not request another repair. To find out, ask the storage
+    // controller in every reconcile, even if the last repair did not list this timeline.
     if (awaitsCopyOverSeal(context, reads, id)) {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = await ownership.of(id, timeline, sinceMs, signal);

@@ -16,8 +16,9 @@ import { withOldDecisions } from './decisions.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
- * Builds the context of one reconcile from the `TimelineRecord` and the timeline's SafekeeperTimelines. `objects` must be sorted with
- * `byPrecedence`, because only the first object provides the settings. Undefined if the timeline is gone.
+ * Collects what one reconcile needs: what the operator remembers about the timeline, and the settings and status from its
+ * SafekeeperTimeline. If the timeline has several such `objects`, the first one provides the settings, so sort them with `byPrecedence`.
+ * Returns undefined if the timeline is gone.
  */
 export function contextOf(
   key: ObjectKey,
@@ -92,9 +93,11 @@ function recordOf(
 }
 
 /**
- * The status of the first SafekeeperTimeline in the list, which is the object that the operator uses. An unreadable status counts as empty,
- * so that the status is written again. A timeline can have two objects: one that the operator created, and one that a person added later.
- * Until the person's object has a status of its own, it inherits the past recoveries and the fence from the operator's object.
+ * Returns the status of the SafekeeperTimeline that the operator uses, which is the first in the list. An unreadable status counts as
+ * empty, so that the operator writes a new one.
+ *
+ * A person may add a second SafekeeperTimeline next to the one that the operator created. The person's object is then used, but has no
+ * status at first. Until it has one, the list of past recoveries and the fence are taken from the operator's object.
  */
 function storedStatus([object, ...others]: readonly SafekeeperTimeline[]): SafekeeperTimelineStatus {
   if (object === undefined) return {};

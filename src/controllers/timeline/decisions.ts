@@ -31,7 +31,10 @@ export function pendingDecisions({ object, status: before, rescue }: ReconcileCo
   };
 }
 
-/** The id of the person's decision that currently allows `restore` to give up WAL of this timeline, if any. */
+/**
+ * The id of a person's decision to accept the loss of some of this timeline's WAL, made for a rescue or with the annotation `force-donor`.
+ * Undefined unless that decision still allows `restore` to give up WAL now.
+ */
 export function decisionInForce(context: ReconcileContext): string | undefined {
   const { rescue } = context;
   return rescue !== undefined && replacesReplicas(rescue) ? acceptanceOf(rescue) : pendingDecisions(context).forced;
@@ -63,13 +66,12 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If an annotation had approved the proposed recovery, the plan would no longer ask for a decision. So if the plan still asks, the
-  // operator has refused any annotation that is set. A refused annotation counts as handled.
+  // If the plan still asks for a person's decision, then no annotation that is set now has approved the proposed recovery. Count these
+  // annotations as handled, so that they cannot approve a later recovery.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
-  // Treat the annotation `force-donor` as handled once a majority of the replicas is intact again. Usually the recovery in the status shows
-  // that the annotation was used. But a sealed replica is replaced by `restore`, without a recovery. The intact majority is then the only
-  // sign that the annotation was used.
+  // The annotation `force-donor` has done its job once a majority of the replicas is intact again, so mark it as handled then. Waiting for
+  // a finished recovery in the status is not enough: if the init container `restore` makes the copy, the status shows no recovery.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = annotationOf(object, name);

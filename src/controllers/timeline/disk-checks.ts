@@ -57,9 +57,9 @@ export async function checkDisks(
 }
 
 /**
- * Forgets that a replica has wrong bytes in its WAL, so that the replica counts as intact again. This happens in two cases:
- * - Another member's replica is lost, hollow or lacks files. Its recovery needs enough intact replicas (witnesses), so the replica with
- *   wrong bytes has to count as one. That is safe, because a recovery compares the WAL of the witnesses anyway.
+ * Removes the mark "damaged" from a replica that has wrong bytes in its WAL, in two cases:
+ * - Another replica is lost or lacks WAL, and has to be recovered. A recovery needs a minimum number of replicas that count as intact, so
+ *   the marked replica has to count too. The wrong bytes are not copied, because a recovery first compares the replicas' WAL.
  * - The damaged segment is already in remote storage, and a person has asked for a new check with the annotation `reconcile-at`.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {

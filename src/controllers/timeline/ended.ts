@@ -10,8 +10,8 @@ import { recoveryEntry, historyEntryOf } from './status.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
- * A recovery reads the replicas' statuses when it ends. The next reconcile reuses those statuses if they are at most this old. A new read
- * would not be reliably fresher, because its response can take just as long to arrive.
+ * The reconcile that follows a recovery reuses the replica statuses that the recovery has read, if they are at most this old. Reading them
+ * again would gain little, because a safekeeper's response can itself take this long to arrive.
  */
 const READS_AGE_MAX_MS = 2_000;
 
@@ -73,8 +73,8 @@ export function takeRecoveryResult({
         record.learnDeletion([recipient], 'Safekeeper');
       // Check the disks again before the next attempt, because the donor's disk may have caused the failure.
       tracking.disks.expire();
-      // The backoff also applies to a recovery that was discarded because its plan was no longer valid. The same thing may happen again,
-      // and each attempt may raise the members' term.
+      // Wait before the next attempt even if the recovery has not failed, but was dropped because its plan was out of date (`Discarded`).
+      // The next plan may be dropped for the same reason, and each attempt may raise the members' term.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
       const delayMs = retryDelayMs(count);
       tracking.noteFailure({
@@ -86,8 +86,9 @@ export function takeRecoveryResult({
       });
       return task;
     }
-    // Neither result counts as a failure. `Overtaken` means that the recovery ended before its pull, and is simply planned again. The
-    // timeline keeps the results of its disk checks, and queues again.
+    // Neither result counts as a failed attempt, so there is no backoff and the disks need no new check. `Overtaken` means that the
+    // recovery stopped before its pull, for example after waiting too long for other pulls. Such a recovery is simply planned and queued
+    // again.
     case 'Overtaken':
     case 'Cancelled':
       return task;

@@ -84,8 +84,8 @@ export class Executor {
   }
 
   /**
-   * Advances a rescue if one is under way, and otherwise follows the plan from `planRecovery`. When a rescue copies a survivor to the other
-   * members, those copies also follow the plan from `planRecovery`.
+   * Takes the next step of the timeline's rescue if one is under way. Otherwise carries out the ordinary recovery plan from `planRecovery`.
+   * That plan is also used in the phase of a rescue in which the remaining replica (the survivor) is copied to the other members.
    */
   async act(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
     const rescued = await this.rescuer.advance(observed, decision, signal);
@@ -122,9 +122,10 @@ export class Executor {
   }
 
   /**
-   * Delays the start of a prepared pull or migration until the timeline's status shows that pull or migration. Write the status, and then
-   * call `start` on the returned object. If the SafekeeperTimeline has changed meanwhile, the write fails, and `start` must not be called.
-   * Disposing the returned object without a call of `start` drops the pull or migration.
+   * Holds back a prepared pull or migration, so that the caller can first record it in the timeline's status.
+   * - After the status is written, call `start` on the returned object.
+   * - If the write fails, for example because the SafekeeperTimeline has changed, only dispose the object. That drops the pull or
+   *   migration.
    */
   hold(context: ReconcileContext, { pending }: Acted): Disposable & { start(): void } {
     const start = () => {
@@ -146,8 +147,8 @@ export class Executor {
   }
 
   /**
-   * Carries out the planned actions in order. A recovery ends the sequence, and so does a migration that may start now: the actions after
-   * it are skipped.
+   * Carries out the planned actions in order. It stops at the first recovery, or at the first migration that may start now, and skips the
+   * remaining actions.
    */
   private async run(
     observed: Observed,
@@ -185,8 +186,8 @@ export class Executor {
   }
 
   /**
-   * Checks the safekeepers' disks as the plan asks, and prepares the recovery. The checks are costly, so in the mode `Automatic` they run
-   * only once the concurrency limits have given the timeline a permit for its recovery. In other modes the checks run without a permit.
+   * Checks the safekeepers' disks as the plan asks, and prepares the recovery. The checks are costly, so in the mode `Automatic` they wait
+   * until the concurrency limits let this timeline's recovery begin. In other modes they run at once.
    */
   private async recover(observed: Observed, input: PlanInput, signal: AbortSignal): Promise<Acted> {
     const engine = engineOf(observed);
@@ -267,12 +268,12 @@ export class Executor {
 }
 
 /**
- * Whether a recovery may start before the timeline's status shows the recovery. That is allowed when very many timelines have lost a
- * replica, because writing all their statuses would take longer than most copies. Even then, the status is written first if a restarted
- * operator would have to know one of these facts:
- * - A fence has interrupted a compute.
- * - An attempt has failed, so that a backoff applies.
- * - A person's decision was used.
+ * Whether a recovery may start before it is recorded in the timeline's status. That is allowed when very many timelines have lost a
+ * replica, because writing all their statuses would take longer than most copies. The status is still written first in these cases, because
+ * an operator that restarts has to know what happened:
+ * - A compute is connected, so that raising the term (the fence) interrupts it.
+ * - An earlier attempt has failed, so that a backoff applies.
+ * - The recovery rests on a person's decision, or the timeline has had a rescue.
  */
 function needsNoAnnouncement(
   { cluster, tracking, settings, rescue, observation }: Observed,

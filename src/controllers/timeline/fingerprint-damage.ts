@@ -10,7 +10,8 @@ import { isOfZeros } from '../../safekeeper/http-api/wal-digest.ts';
 import { segmentNumber, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
 import type { ReconcileContext } from './steps.ts';
 
-// Tells whether a replica's fingerprint differs because its WAL is damaged, or because it has another history.
+// A fingerprint is a digest of a replica's last committed WAL. If it is not the expected one, the WAL is either damaged, or is valid WAL of
+// another history. This file tells the two cases apart.
 
 /**
  * How many bytes at the start of a segment are checked for zeros. They cover the page header and the length field of the first WAL record.
@@ -33,14 +34,14 @@ export async function findDamaged(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const { baseline, recorded } = known;
-  // Do not check a hollow replica for damage if the timeline is already known to have two histories. The check reads up to two segments,
-  // and its result would change nothing. While only one history is known, a hollow replica must be checked: a replica that has lost its
-  // last WAL file is hollow, and has zeros in place of that WAL. Those zeros must not be mistaken for a second history.
+  // Skip a hollow replica (one that lacks WAL it once had) if the timeline is already known to have two histories. The check reads up to
+  // two segments, and would change nothing. If only one history is known, the check is needed: a replica that has lost its last WAL file
+  // has zeros in its place, and those zeros must not be mistaken for a second history.
   const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
   if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
   const disputed = disputedWindows(baseline, holder, all);
-  // Each fingerprint covers one range of WAL. If one of these ranges is damaged, blame all of this replica's differing fingerprints on
-  // damage. Proof for every range is not always possible, because the other replicas may not have received the newest range yet.
+  // Each entry of `disputed` is a range of this replica's WAL with an unexpected digest. If one range proves to be damaged, assume that all
+  // of them are. They cannot always be proved one by one, because the other replicas may not have the newest range yet.
   for (const own of disputed) {
     const verdict = await checkWindow(context, holder, own, signal);
     if (verdict === 'Sound') continue;

@@ -65,9 +65,11 @@ export function hasOpenRescue({ status, rescue }: ReconcileContext): boolean {
 }
 
 /**
- * Whether one of the safekeepers has restarted since the baseline's fingerprint was taken. A safekeeper cannot get another disk without a
- * restart. A safekeeper's restart marks the last reconcile as out of date, and so does the operator's own restart. The result is true only
- * while that mark is set, so the fingerprint is not checked again at every read.
+ * Whether a safekeeper may have got another disk, such as an old snapshot, since the stored fingerprint (a digest of the last committed
+ * WAL) was taken. Changing the disk takes a restart, so this looks for a safekeeper process that is newer than the fingerprint.
+ *
+ * To avoid checking the fingerprint at every read, the result is true only while `record.isStale` is set. A restart of a safekeeper or of
+ * the operator sets that flag.
  */
 function mayHaveOtherDisk({ cluster, record }: ReconcileContext, holders: readonly Holder[]): boolean {
   const takenAtMs = record.positions.baseline?.fingerprint?.readAtMs ?? Number.POSITIVE_INFINITY;
@@ -82,8 +84,9 @@ async function readFingerprints(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const client = cluster.safekeepers.get(id)?.client;
-  // Remote storage may still have segments of an earlier history of this timeline. If so, skip any range of WAL that the safekeeper no
-  // longer has on its disk. The safekeeper would read that range from remote storage, and hash the wrong history.
+  // If some of this timeline's WAL was given up and written anew (`replacedEndLsn` is set), remote storage may still have the old segments.
+  // In that case ask only for digests of WAL that is on the safekeeper's disk. For any other range, the safekeeper would read remote
+  // storage, and might hash the old WAL.
   const readable = windows.filter(
     (each) => hasWindow(status, each) && (keeps(status, each.fromLsn) || baseline?.replacedEndLsn === undefined),
   );

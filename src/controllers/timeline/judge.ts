@@ -35,9 +35,8 @@ import { judgeWaitingBranch } from './waiting-branch.ts';
 import { isDecidable, needsSeeds, undecidedPlanOf } from '../../api/rescue.ts';
 
 /**
- * If a cluster has more timelines than this, the operator creates no SafekeeperTimeline just to report that a timeline's members are
- * unknown, provided that the timeline has at least three intact replicas. Otherwise the operator might create thousands of
- * SafekeeperTimelines.
+ * The operator normally creates a SafekeeperTimeline to report that it does not know a timeline's members. That could be thousands of
+ * objects. So in a cluster with more timelines than this, it does so only for timelines with fewer than three intact replicas.
  */
 const UNKNOWN_SHOWN_MAX = 1_000;
 const IDLE_MS_MIN = 30_000;
@@ -88,11 +87,10 @@ export function judge(observed: Observed, acted: Acted): Judged {
 }
 
 /**
- * Whether a rescue with seeds has begun and not ended (`MemberFacts.isHalfSeeded`). Normally `status.rescue` says so. But that field is
+ * Whether a rescue that creates new, empty replicas (seeds) has begun and not ended. Normally `status.rescue` says so. But that field is
  * lost if somebody deletes the SafekeeperTimeline during the rescue. The result then stays true until one of two things happens:
- * - Another rescue begins. From then on, the state of that rescue decides.
- * - The timeline has all its replicas. If the spec names pageservers, the pageserver must also have shown that Postgres can start at its
- *   position.
+ * - Another rescue begins, and `status.rescue` can be used again.
+ * - The timeline is healthy again: it has all its replicas, and the pageserver (if the spec names one) shows that Postgres can start.
  */
 function isHalfSeeded({ record, cluster, timeline }: Observed, { planned, rescuing }: Acted): boolean {
   const entry = rescuing?.entry;
@@ -139,8 +137,8 @@ function followRest({ record, clock, readAtMs }: Observed, { members, replicas, 
 }
 
 /**
- * Returns a different outcome for a healthy timeline if the WAL at one of its branch points is missing, or may be missing. The timeline is
- * not safe then, even with intact replicas.
+ * Keeps a timeline with intact replicas from being reported as healthy if the WAL at a branch point is missing, or may be missing. That can
+ * be the point where a branch splits off from this timeline, or where this timeline splits off from an ancestor.
  */
 function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew: boolean): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
@@ -171,8 +169,8 @@ function checkPageserver(observed: Observed, outcome: Outcome): Outcome {
 }
 
 /**
- * The members that may have had a replica before this operator process first read the timeline. The process cannot know which members had
- * one. So the result has all current members, except those that report the timeline as deleted.
+ * The members that may have had a replica before the operator began to watch this timeline. The operator cannot know which of them did, so
+ * it assumes all current members, except those that report the timeline as deleted.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>
@@ -181,9 +179,9 @@ function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
 }
 
 /**
- * For a timeline with `spec.members` and without generations: the safekeepers that have a replica, or that had one and do not respond now.
- * If `spec.members` omits one of these safekeepers, the list may be wrong. The operator then doubts the list until the omitted safekeeper
- * reports that it does not have the timeline.
+ * The safekeepers that have a replica of the timeline, or had one and do not respond now. They are used to check `spec.members`. Say that
+ * `spec.members` lists 1, 2 and 3, but safekeeper 4 has a replica too. The operator then distrusts the list until safekeeper 4 reports that
+ * it does not have the timeline. The result is empty without `spec.members`, or if the timeline has membership generations.
  */
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
@@ -210,8 +208,8 @@ function verdictOf(
   // Do not count the timeline as deleted while a compute is still connected to a majority of its members. If a safekeeper reports a
   // deletion in that situation, only that safekeeper's replica was deleted, by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
-  // Nor does the timeline count as deleted while the storage controller still assigns it to a safekeeper, unless the operator has already
-  // stored a deletion of the timeline.
+  // If the storage controller still assigns the timeline to a safekeeper, doubt a new report that the timeline was deleted. A deletion that
+  // the operator has already stored is not doubted.
   const isInDoubt = record.memberFacts.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isWorthReporting(observed, planned, outcome);
   const problem = record.memberFacts.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
@@ -252,11 +250,10 @@ function verdictOf(
 }
 
 /**
- * Whether the operator may restart a pod for this timeline, judging only by a pause and by `recovery.mode`. The storm brake and leadership
- * are checked when the pod is about to be restarted.
- * - During a rescue, the restart is allowed whenever the rescue itself is allowed.
- * - Otherwise the restart is for a repair, in which `restore` raises a fence without asking for approval. So the restart is allowed only if
- *   the operator would be allowed to raise a fence itself.
+ * Whether a pause and `recovery.mode` allow the operator to restart a pod for this timeline. The storm brake and leadership are checked
+ * later, right before the restart.
+ * - A restart for a rescue is allowed whenever the rescue is.
+ * - A restart for a repair needs the mode `Automatic`, because `restore` then raises the members' term without asking for approval.
  */
 function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolean {
   const kind = isRescuing(rescue) ? 'Rescue' : 'Fence';
@@ -272,10 +269,10 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // Report `MembersUnknown` only when every safekeeper has responded, or is no longer waited for. The wait has to end, because a
-    // safekeeper may stay down until a person names this timeline's members: `restore` cannot finish without the members, and a safekeeper
-    // on a dead node gets no new disk without them. If the report waited for such a safekeeper, nobody would ever be asked to name the
-    // members.
+    // Before reporting that the members are unknown, wait until all safekeepers have responded. But do not wait for one that is still
+    // running `restore`, or has been down for `unknownTimeoutMs`. Such a safekeeper may stay down until a person names the members, because
+    // `restore` needs them to finish, and so does giving a safekeeper on a dead node a new disk. The report is what asks the person to name
+    // them.
     const nowMs = clock.monotonicMs();
     const isAllSeen =
       cluster.memberIds !== undefined &&

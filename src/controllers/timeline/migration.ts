@@ -16,10 +16,10 @@ import { BLOCKED_RECHECK_MS } from './requeue.ts';
 import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
 
 /**
- * How long a safekeeper must have been reachable again before a timeline is migrated to it. When a replaced safekeeper comes back online,
- * it still has its old replicas, and the storage controller takes up to 14 s to delete them. If a timeline were migrated back to the
- * safekeeper in that time, the controller would delete the new replica too. That deletion would also remove the timeline's WAL from remote
- * storage.
+ * After an outage, a safekeeper must be reachable for this long before a timeline is migrated to it. Say that a timeline was moved away
+ * from safekeeper 2 while that safekeeper was down. Once safekeeper 2 is back, the storage controller takes up to 14 s to delete the old
+ * replica there. If the timeline moved back in that time, the deletion would hit the new replica, and would also remove the timeline's WAL
+ * from remote storage.
  */
 const DELETIONS_MS = 30_000;
 /**
@@ -141,9 +141,9 @@ async function migrationBlocker(
 }
 
 /**
- * The outcome to report while a migration is queued, or waits for its next attempt. `otherwise` is the timeline's outcome without the
- * migration. If `otherwise` is a problem with the timeline's members, the result says instead that the timeline waits for the migration.
- * Any other outcome is kept.
+ * Chooses what the timeline's status says while its migration has not started, or waits for a retry. `otherwise` is what the status would
+ * say if no migration were needed. That is returned, with one exception: if it reports that members are unavailable or disagree about the
+ * membership configuration, the status says "waiting for the migration" instead.
  */
 export function beforeMigration(context: ReconcileContext, wanted: WantedMigration, otherwise: Outcome): Outcome {
   const { migration, migrations } = wanted;

@@ -64,9 +64,9 @@ export async function observe(
 }
 
 /**
- * Waits for the pageserver's position before the timeline's first reconcile, in two cases:
- * - No operator has seen the timeline before, so there is no baseline that could show a loss.
- * - The timeline's rescue was interrupted. Only the pageserver shows whether Postgres can start on the replicas of that rescue.
+ * Before the operator's first reconcile of a timeline, waits to learn how far the pageserver has read its WAL. That is needed in two cases:
+ * - No operator has seen the timeline before, so there are no stored positions that could show a loss of WAL.
+ * - A rescue of the timeline was interrupted. Only the pageserver shows whether Postgres can start on the replicas that the rescue left.
  */
 async function readFirstPosition(context: ReconcileContext, signal: AbortSignal): Promise<void> {
   const { cluster, record, timeline } = context;
@@ -76,7 +76,10 @@ async function readFirstPosition(context: ReconcileContext, signal: AbortSignal)
     await positions?.readNow(timeline, signal);
 }
 
-/** Whether a rescue with seeds has begun, but will never finish, because its state was deleted together with the SafekeeperTimeline. */
+/**
+ * Whether somebody has deleted the SafekeeperTimeline during a rescue that creates new replicas (seeds). The rescue's state was stored in
+ * that object, so the rescue will never finish.
+ */
 function isRescueLost({ record, rescue }: ReconcileContext): boolean {
   return rescue === undefined && record.memberFacts.isHalfSeeded;
 }
@@ -115,8 +118,8 @@ async function read(
 }
 
 /**
- * Whether the members' responses may show temporary changes that a rescue with seeds has made. For example, a member on which the rescue
- * has left a tombstone responds "deleted", although the timeline still exists.
+ * Whether the safekeepers' responses may be misleading, because a rescue is replacing their replicas with new, empty ones. For example, a
+ * safekeeper whose old replica the rescue has removed responds "deleted", although the timeline still exists.
  */
 function mayHaveTraces({ rescue, record }: ReconcileContext): boolean {
   if (rescue === undefined) return record.memberFacts.isHalfSeeded;
@@ -142,10 +145,12 @@ async function withStartedCompute(
 }
 
 /**
- * While a rescue is planned, reads the survivor a second time if another replica shows commits that the survivor seems to lack. With a
- * compute that is writing, the survivor can seem to lack commits merely because the other replica was read a moment later. Without the
- * second read, one rescue plan would count those commits as lost, and the next plan would not. The plan's id would then change, and a
- * person's decision for the old id would no longer be valid.
+ * While a rescue is planned and a compute is writing, reads the survivor (the replica that the rescue would keep) again if it seems to lack
+ * commits.
+ *
+ * Say that the survivor was read at 0/400, and a moment later another replica reported a commit at 0/500. The survivor may well have that
+ * commit by now. Without a second read, this plan would count the commit as lost and the next plan would not. The plan's id would change,
+ * and a person's approval of the old id would no longer be valid.
  */
 async function withSurvivorLast(
   context: ReconcileContext,
@@ -169,9 +174,9 @@ async function withSurvivorLast(
 }
 
 /**
- * The pageserver's last known position. If a rescue without a survivor is planned, the result also has `shortfall.lsn`, the pageserver's
- * position at the time of the plan. Comparing the two positions shows whether the pageserver has advanced since. A restarted operator uses
- * the plan's position for both, until it has read the pageserver.
+ * Returns the LSN up to which the pageserver was last known to have read the WAL. While a rescue is planned in which no replica can be
+ * copied, the result also has `shortfall.lsn`: the pageserver's LSN when that plan was made. The two LSNs differ if the pageserver has
+ * advanced since. After a restart of the operator, both are taken from the plan until the pageserver has been read.
  */
 function lastIngested(context: ReconcileContext): Ingested | undefined {
   const { cluster, status } = context;
@@ -190,8 +195,8 @@ function lastIngested(context: ReconcileContext): Ingested | undefined {
 }
 
 /**
- * The pageserver's last known position. The result has `lacksRecord` set if Postgres cannot start at that position until one more WAL
- * record is written, and the rescue that should have written that record will never finish.
+ * The pageserver's last known position. Sometimes Postgres can start at that position only after a rescue has written one more WAL record.
+ * If the rescue was interrupted for good before it wrote that record, the result has `lacksRecord` set.
  */
 function lastPosition(context: ReconcileContext): PageserverPosition | undefined {
   const read = context.cluster.pageservers?.positions.ingested(context.timeline);
@@ -222,8 +227,8 @@ function sourceOf({ source, lsn: end }: RescueEntry): Shortfall['source'] {
 }
 
 /**
- * Whether a rescue without a survivor has begun, but still has some of its new, empty replicas (seeds) to create. If such a rescue is
- * abandoned, the result stays true until the next plan is made.
+ * Whether a rescue is in the middle of giving the timeline new, empty replicas (seeds). If the rescue is abandoned halfway, the result
+ * stays true until the next rescue is planned.
  */
 function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
   if (rescue === undefined || rescue.survivor !== undefined) return false;
@@ -232,12 +237,11 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Returns the pageserver's position for use while a rescue creates seeds, with `shortfall.lsn` set to that same position.
+ * Returns the pageserver's position in a form that says "the pageserver has not advanced": `shortfall.lsn`, the position at which all
+ * replicas were found to be behind the pageserver, is set to the current position.
  *
- * The field `shortfall.lsn` normally holds the position that the pageserver had when the operator found all replicas to be behind the
- * pageserver. If the pageserver later advances past that LSN, the operator concludes that a compute has sent the missing WAL to a replica.
- * During a rescue that conclusion would be wrong, because the rescue itself may give the pageserver more WAL. Setting the field to the
- * current position keeps the operator from drawing that conclusion.
+ * This is used while a rescue creates new replicas. Normally, a pageserver that advances past `shortfall.lsn` shows that a compute has sent
+ * the missing WAL to a replica. But during a rescue, the pageserver may have got its new WAL from the rescue itself.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
@@ -323,8 +327,8 @@ async function followLosses(
       });
     if (answer.kind !== 'NotFound') continue;
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
-    // Request the process's start time only from a safekeeper that has had the timeline, or is known to have lost it. Most other
-    // safekeepers are not members, and the start time from the last scan is good enough for them.
+    // Ask for the start time of the safekeeper's process only if this safekeeper once had the timeline, or is known to have lost it. Any
+    // other safekeeper is probably not a member, so save the request and use the start time from the last scan.
     const process = async () =>
       record.memberFacts.holders.includes(id) || known !== undefined
         ? await readProcess(cluster.safekeepers.get(id), signal)
@@ -350,9 +354,8 @@ function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 
 }
 
 /**
- * Remembers each safekeeper's response, and the time at which the safekeeper began to give that response. The operator may have noticed a
- * problem before this read. So the start time comes from the `TimelineRecord` for a lost replica, and from the scans for an unreachable
- * safekeeper.
+ * Remembers what each safekeeper reports about its replica, and since when. The operator may have noticed a problem before this reconcile.
+ * So "since when" is the first report of the loss for a lost replica, and comes from the periodic scans for an unreachable safekeeper.
  */
 function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;

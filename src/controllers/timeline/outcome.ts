@@ -59,8 +59,8 @@ function outcomeOfPlan(
     case 'Pull':
       return queued(plan.intent.recipient, held);
     case 'Inspect': {
-      // Report a hollow replica even while its recovery is only waiting, because the replica can vote in an election and so cause a loss of
-      // commits.
+      // A hollow replica lacks WAL that it once had, but can still vote in an election, which can lose commits. So report that danger,
+      // rather than just that the replica's recovery is waiting.
       const hollow = replicas.find(({ id, state }) => id === plan.space && state === 'Hollow');
       if (hollow === undefined)
         return held === 'Uninspected' ? waitForEvidence(context, plan, waitedMs) : queued(plan.space, held);

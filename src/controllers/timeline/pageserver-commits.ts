@@ -26,8 +26,8 @@ interface Asking extends Pick<ReconcileContext, 'cluster' | 'timeline'> {
 }
 
 /**
- * The largest possible distance in bytes between the end of one WAL record and the end of the field `xl_prev` in the next record's header.
- * The distance allows for a page header in between.
+ * How many bytes must be read after an LSN to check that a WAL record begins there. They cover the record's header up to the end of its
+ * field `xl_prev`, and a page header that may come in between.
  */
 const RECORD_START_BYTES_MAX = 56n;
 
@@ -47,9 +47,9 @@ const recordEnd = (end: Lsn) => lsn(((end + 7n) / 8n) * 8n);
  * Compares each replica's last commit with the pageserver's, and adds the result to the replica's status. The comparison is made only while
  * the replicas may have a different history than the pageserver.
  *
- * Returns undefined if the pageserver's process has changed since its position (`ingested`) was read, for example by a restart. The
- * comparison is then worthless. The new process may have lost the commits up to that position, and read the replicas' different history in
- * their place. Its last commit would match the replicas' last commit, which would wrongly suggest that the replicas have the lost commits.
+ * Returns undefined if the pageserver's process has changed since its position (`ingested`) was read, because a match then proves nothing.
+ * Say that the pageserver had read up to 0/400, crashed, and then read different WAL up to 0/400 from the replicas. Its last commit now
+ * matches theirs, although the replicas lack the original commits.
  */
 export async function withPageserverCommits(
   reconcile: ReconcileContext,
@@ -90,11 +90,12 @@ export async function withPageserverCommits(
 }
 
 /**
- * Ignores suspect replicas until the operator has read the pageserver's position. Their safekeepers count as not having responded. This
- * matters just after the operator has started. A replica is suspect if it has a new term that begins before `baseline.owedLsn`, an LSN that
- * is known to have been committed (see `unseenForkOf`). That term may have overwritten commits, and only a comparison with the pageserver
- * can tell. If the replica were accepted before that comparison, its term would be added to the baseline. The term would then no longer
- * look new, and the comparison would never be made.
+ * Treats a replica as not responding if it may have overwritten commits, until the pageserver's position has been read. This matters just
+ * after the operator has started.
+ *
+ * Say that the WAL is known to be committed up to 0/400 (`baseline.owedLsn`), and a replica shows a new term that begins at 0/300. Only a
+ * comparison with the pageserver can tell whether that term has overwritten commits. If the replica were accepted first, the operator would
+ * store the term as known, and would never make the comparison.
  */
 function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, observation: Observation): Observation {
   const { baseline } = record.positions;
@@ -163,11 +164,11 @@ interface Cache {
 }
 
 /**
- * Checks whether the pageserver has appended this replica's WAL to WAL of another history (see domain/history/joined.ts). `last` says
- * whether the replica contains the pageserver's last commit. The function returns undefined unless all of these hold:
- * - The replica contains that commit.
+ * Checks for a *join*: the pageserver has read another history up to some LSN, and this replica's WAL after that LSN (see
+ * domain/history/joined.ts). Returns undefined without checking, unless all of these hold:
+ * - The replica contains the pageserver's last commit, according to `last`.
  * - The replica is not known to be damaged.
- * - The replica's WAL may diverge from a known history at some LSN before that commit (`forks` has these LSNs).
+ * - The replica's WAL may diverge from a known history before that commit. `forks` lists the LSNs where it may.
  *
  * A definite result is cached, because WAL that is written later cannot change it. The check is repeated only if the pageserver restarts,
  * or if the replica's start LSN, its last term or `forks` change.

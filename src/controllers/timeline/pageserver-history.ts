@@ -34,9 +34,9 @@ export async function checkPageserverHistory(
   const replicasAt = (position: Lsn) =>
     answersOf(observation).flatMap(({ id, status }) => {
       const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, position) : undefined;
-      // Once a rescue is planned (`shortfall` is set), check a replica only if its history may diverge before `baseline.endLsn`. WAL that
-      // diverges after that LSN needs no check here, because it was written in a term that the baseline does not list. The code that plans
-      // the rescue detects such terms.
+      // `fork` is where this replica's WAL may diverge from the pageserver's. Once a rescue is planned (`shortfall` is set), skip the
+      // replica unless `fork` lies before the last commit that the operator has stored (`baseline.endLsn`). WAL that diverges later has a
+      // term that the operator has not stored, and the code that plans the rescue detects such terms itself.
       return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn)) ? id : [];
     });
   const open = [...new Set([lowestLsn, highestLsn])].filter((position) => replicasAt(position).length > 0);

@@ -64,8 +64,8 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
       (id) => inventory.views.get(id)?.timelines === undefined && timelines.listedCounts.get(id) !== 0,
     ),
     deletedOn,
-    // Do not let `spec.replace` change the members of a timeline that is known to have a membership configuration, even while no replica
-    // reports that configuration. Only a migration changes the members of such a timeline.
+    // Apply `spec.replace` to the member list here only if the timeline has no membership configuration. If the timeline is known to have
+    // one, only a migration by the storage controller changes its members, even while no replica reports that configuration.
     ...(isConfigured ? {} : { replacements: cluster.spec.replace, former: replaced, hasMoved }),
     allowsSmallCluster: true,
   };

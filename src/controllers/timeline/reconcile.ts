@@ -73,8 +73,8 @@ export class TimelineReconciler {
   }
 
   /**
-   * Returns a Disposable. Disposing it requests an update of the cluster's status if the `TimelineRecord` has changed
-   * meanwhile.
+   * Notes what the operator knows about the timeline now. When the result is disposed at the end of the reconcile, it requests an update of
+   * the cluster's status if that knowledge has changed.
    */
   private announceChanges({ key, timelines }: ClusterRuntime, name: string): Disposable {
     const read = () => {

@@ -18,16 +18,16 @@ const FAILURES_MAX = 3;
 type Trouble = Extract<Outcome, { kind: 'Wait' | 'Blocked' }>;
 
 /**
- * Whether `fencing: Never` forbids the repair. The setting may be on the cluster or on the timeline. `restore` sees the cluster's setting,
- * and would refuse the copy by itself. But `restore` does not see a timeline's setting, so the operator has to enforce that setting by not
- * requesting the repair.
+ * Whether the repair would interrupt a connected compute, although the cluster or the timeline forbids that with `fencing: Never`. The
+ * operator must not request such a repair. It cannot leave the refusal to `restore`, which sees only the cluster's setting.
  */
 export function isRepairForbidden({ settings, cluster }: ReconcileContext, planned: Planned): boolean {
   return [settings.fencing, cluster.spec.recovery.fencing].includes('Never') && interruptsCompute(planned);
 }
 
 /**
- * A sealed replica is normally replaced when its pod restarts. Returns true if it is useless to wait for that restart. There are two cases:
+ * Whether it is useless to wait for a restart of the pod. A restart normally replaces a seal (the placeholder for a replica that `restore`
+ * could not copy) with a real copy. Waiting is useless in two cases:
  * - Nobody may restart the pod.
  * - The last restart has left the seal in place, and the operator will not restart the pod again soon.
  */
@@ -88,8 +88,9 @@ function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): bool
 }
 
 /**
- * Returns an outcome if restarting the pod of the bad replica (`id`) would stop commits; otherwise undefined. Commits would stop if the
- * compute needs the bad replica for a majority: it still streams to that replica, while another member gets no WAL.
+ * Returns a problem to report if commits would stop when the pod of the bad replica (`id`) restarts. Say that safekeeper 1 has the bad
+ * replica, and the compute streams only to safekeepers 1 and 2. Restarting safekeeper 1 would leave the compute without a majority.
+ * Otherwise returns undefined.
  */
 function heldByMember(
   context: Observed,

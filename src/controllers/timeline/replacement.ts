@@ -60,17 +60,19 @@ function learnMigration(
 }
 
 /**
- * The safekeepers from which the timeline has begun to migrate away. The result also includes each former member whose successor is already
- * a member, because an earlier operator process may have begun that migration without storing the fact. In that case the computes may not
- * know the new members yet. So the operator requests the migration again, which makes the storage controller notify the computes.
+ * The safekeepers from which the timeline has begun to migrate away.
+ *
+ * That includes migrations that an earlier operator process began without storing the fact. Say that safekeeper 4 is to replace safekeeper
+ * 1, and the timeline already has 4 as a member in place of 1. Safekeeper 1 is then in the result, because the computes may not know the
+ * new members yet. The operator requests the migration again, which makes the storage controller notify the computes.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
   moves: Replacements,
   { sets: [current = []], membership }: Members,
 ): SafekeeperId[] {
-  // Whether the safekeeper may have been a member before. If the earlier members are unknown, any safekeeper may have been one, unless the
-  // timeline has generation 1, and so has never been migrated.
+  // Whether the safekeeper may have been a member before. If the earlier members are unknown, assume that it was. The exception is a
+  // timeline that still has membership generation 1, because its members have never changed.
   const mayHaveLeft = (id: SafekeeperId) =>
     memberFacts.members.includes(id) || (memberFacts.members.length === 0 && isInherited && membership.generation > 1);
   const unseen = [...moves].flatMap(([id, by]) =>

@@ -44,9 +44,9 @@ export interface ReporterOptions {
 }
 
 /**
- * How long to wait before repeating a status write that the API server has refused. People see an outdated status meanwhile. The wait grows
- * by `each` ms for every timeline that the operator is working on, so that the whole cluster repeats about one write a second. But the wait
- * is never shorter than `min` or longer than `max`.
+ * How long to wait before repeating a status write that the API server has refused. The wait is `each` ms times the number of timelines
+ * that the operator is working on, but at least `min` and at most `max`. With 100 such timelines, each waits 100 s, which makes one write a
+ * second in total. People see an outdated status meanwhile.
  */
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 

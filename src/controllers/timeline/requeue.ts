@@ -41,8 +41,8 @@ export function isTransientProgress({ held, waitedMs }: Judged): boolean {
 }
 
 /**
- * Ends a reconcile, and returns the time in ms until the next one. If the timeline needs no attention, its `Tracking` is dropped, and only
- * the periodic checks read it from then on.
+ * Ends a reconcile, and returns the time in ms until the next one. If the timeline needs no attention, the operator drops its record of
+ * work in progress (`Tracking`). From then on, only the periodic checks read the timeline.
  */
 export function nextReconcileMs(context: ReconcileContext, judged: Judged): number {
   const { cluster, record, tracking, object, clock } = context;
@@ -125,8 +125,8 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
     }
     case 'Blocked':
-      // Check a hollow replica often. The status may be asking a person to stop that replica's safekeeper, and this advice has to be
-      // withdrawn as soon as a compute begins to send the replica the missing WAL.
+      // Reconcile often while a replica lacks WAL that it once had (it is hollow). The status may be asking a person to stop that replica's
+      // safekeeper, and must withdraw this advice as soon as a compute begins to send the missing WAL.
       return outcome.reason === 'ReplicaHollow' ? PROGRESS_INTERVAL_MS : BLOCKED_RECHECK_MS;
     case 'Deleting':
     case 'Retired':

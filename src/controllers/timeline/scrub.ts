@@ -18,11 +18,11 @@ const ROUND_SEGMENTS_MAX = 16;
 const TIMEOUT_MS = 20_000;
 
 /**
- * Compares some WAL segments between the members, and marks members with wrong bytes as damaged. Each `round` compares other segments.
+ * Compares some WAL segments between the members, and marks replicas with wrong bytes as damaged. Each `round` compares other segments.
  *
- * A marked member no longer counts as a witness. A repair needs enough witnesses, so the number of marked members is limited: with three
- * members, at most one is marked. A second member with wrong bytes stays unmarked until the first is repaired. That second member is a safe
- * witness: it still reports correctly where its WAL ends, and `restore` takes each WAL record from a member on which the record is intact.
+ * With three members, at most one replica is marked, because its repair needs two replicas that count as intact. A second replica with
+ * wrong bytes is marked only after the first is repaired. Using that second replica in the repair is safe: it still reports correctly where
+ * its WAL ends, and `restore` takes each WAL record from a member on which the record is intact.
  */
 export async function scrub(
   context: ReconcileContext,
@@ -50,8 +50,9 @@ export async function scrub(
 }
 
 /**
- * Checks a damaged replica again once none of its WAL files seems to be missing. Complete files do not prove that the damage is gone: the
- * bad segment may have been uploaded, and all members then read that segment from remote storage. Undefined if the check gets no response.
+ * Checks whether a replica that was marked as damaged is still damaged, although none of its WAL files is missing now. The bad segment may
+ * have been uploaded in the meantime, and all members then read the bad bytes from remote storage. Returns undefined if the check gets no
+ * response.
  */
 export async function recheckDamage(
   context: ReconcileContext,

@@ -181,9 +181,9 @@ export function needsStatusUpdate(
 }
 
 /**
- * Whether the status write can be skipped, because the stored status already announces that a rescue restarts the pod of the safekeeper
- * `restarting`. True if `status.rescue` and the states of the other safekeepers' replicas are unchanged. Without this exception, every
- * restart would cost a write for each of the safekeeper's timelines.
+ * Whether a status write can be skipped while a rescue restarts the pod of safekeeper `restarting`. The stored status already announces
+ * that restart, so it need not also show the safekeeper going down, which would cost a write for each of its timelines. The write is
+ * skipped only if `status.rescue` and the states of the other replicas are unchanged.
  */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,
@@ -238,8 +238,9 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       status,
       isTransientProgress && type === 'Reconciling' ? undefined : reason,
       observedGeneration,
-      // A change in a condition's message alone causes a write in two cases: for `Paused`, whose message says when the pause ends, and for
-      // a reason with several causes, where only the message says which cause applies.
+      // A change in a condition's message alone normally causes no write. There are two exceptions:
+      // - The condition `Paused`, whose message says when the pause ends.
+      // - A reason that can have several causes, because only the message says which cause applies.
       type === 'Paused' || SEVERAL_CAUSES.has(reason) ? message : undefined,
     ]),
   ];

@@ -37,7 +37,7 @@ export interface ReconcileContext extends Observer {
   readonly object: SafekeeperTimeline | undefined;
   /** The object's status, as last reported. */
   readonly status: SafekeeperTimelineStatus;
-  /** The last rescue on which a person has decided, as stored in the SafekeeperTimeline's status. */
+  /** The last rescue that was started, as stored in the SafekeeperTimeline's status. A rescue that is only planned does not count. */
   readonly rescue: Rescue | undefined;
   /** The object's parsed spec; undefined if there is no object, or its spec is invalid. */
   readonly spec: TimelineSpec | undefined;
@@ -84,8 +84,10 @@ export interface Rescuing {
   /** The bookkeeping that the rescue stores in `status.internal`. Undefined leaves the stored value as it is. */
   readonly notes?: RescueNotes;
   /**
-   * Undefined unless the rescue is under way. `Preparing` means that the rescue will soon need to restart a pod. Other rescues then delay
-   * their own restarts, so that one restart serves them all. `Resuming` means that a compute may be committing on the seeds already.
+   * Set while the rescue is under way.
+   * - `Preparing`: the rescue will soon need to restart a pod. Other rescues delay their own restarts, so that one restart serves them all.
+   * - `Resuming`: a compute may already be committing on the replicas that the rescue has created.
+   * - `Running`: any other stage.
    */
   readonly stage?: 'Preparing' | 'Resuming' | 'Running';
   /** The member whose pod is being restarted for the rescue. */
@@ -136,7 +138,9 @@ export interface Judged extends Acted {
   readonly previous: TimelineVerdict | undefined;
   /** Whether the timeline no longer exists, so that the operator may forget it. */
   readonly isGone: boolean;
-  /** Time in ms for which the timeline has been gone (`isGone`), or else for which it has had the same reason to wait (`held`). */
+  /**
+   * For how many ms the timeline has been waiting for the same reason (`held`). If the timeline is gone, for how many ms it has been gone.
+   */
   readonly waitedMs: number;
 }
 

@@ -12,8 +12,8 @@ import { RecoveryQueue } from './recovery-queue.ts';
  */
 export interface Exposure {
   /**
-   * Whether commits wait for this recovery. If so, `maxRate` does not delay this recovery's copy. The copied bytes still count against
-   * `maxRate`, and so delay later copies.
+   * Whether the timeline cannot commit until this recovery has finished. Such an urgent copy starts without waiting for the bandwidth limit
+   * `maxRate`. Its bytes still count against that limit, and so delay later copies.
    */
   readonly commitsWait: boolean;
   readonly presentReplicas: number;
@@ -23,13 +23,13 @@ export interface Exposure {
 /** A permit to run one recovery between two safekeepers, under the concurrency limits. Dispose it to let another recovery begin. */
 export interface Slot extends Disposable, Pair {
   /**
-   * Resolves when it is this recovery's turn for the *final read*: the last read of the replicas, right before the pull. Rejects with the
-   * signal's reason.
+   * Waits until this recovery is near enough to the front of the queue to read the replicas one last time and then start its pull. Rejects
+   * if `signal` is aborted.
    */
   takeTurn(signal: AbortSignal): Promise<Turn>;
 }
 
-/** A recovery's turn for its final read and its pull. Dispose it after the pull, which lets the next recovery begin. */
+/** Allows a recovery to read the replicas one last time and then pull. Dispose it after the pull, so that the next recovery can begin. */
 export interface Turn extends Disposable {
   /**
    * Resolves when the pull may begin, which is normally at once. `donor` is passed again, because the last read of the replicas may have
@@ -83,12 +83,12 @@ export class Admission {
   private limits: AdmissionLimits;
   private readonly onFree: (key: ObjectKey) => void;
   private readonly running = new Map<ObjectKey, Ticket>();
-  /** Running recoveries whose pull has succeeded. All that they still have to do is to verify the new copy. */
+  /** The running recoveries that have finished copying, and now only verify the new copy. */
   private readonly verifying = new WeakSet<Ticket>();
   private readonly waiting = new Map<ObjectKey, Ticket>();
   /** The waiting recoveries, in the order that {@link Exposure} describes: the timeline most at risk comes first. */
   private readonly queue = new RecoveryQueue<Ticket>(byExposure);
-  /** Waiting timelines that were told through `onFree` that their recovery may begin, and have not asked for their permit yet. */
+  /** The queued timelines that `onFree` has already told to go ahead, but that have not called `tryEnter` again yet. */
   private readonly notified = new Set<ObjectKey>();
   private readonly checks: Turns<Ticket>;
   private readonly pulls: Turns<Ticket>;
@@ -211,8 +211,8 @@ export class Admission {
   }
 
   /**
-   * Estimates the duration of a pull from its size. The estimate is used until the first pull has ended and given a measured duration.
-   * Without any duration, further recoveries would not be prepared while the first pulls run.
+   * Estimates from the timelines' sizes how long a pull takes. A pull's duration decides how many recoveries may prepare in advance, and
+   * there is no measured duration until the first pull has ended.
    */
   private guessPullMs(): number {
     const sizeBytes = Math.max(0, ...[...this.running.values()].map(({ sizeBytes }) => sizeBytes));
@@ -228,8 +228,8 @@ export class Admission {
   private budget(): ConcurrencyBudget<Ticket> {
     const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
     const budget = new ConcurrencyBudget(this.limitsFor(RECOVERIES), [], isFree);
-    // A recovery that has finished its pull, and is verifying the copy, counts against a separate budget. Reading a large copy back takes
-    // seconds, and the next pull can begin meanwhile.
+    // Count a recovery that only has its copy left to verify against a second set of limits (`spare`), so that it does not hold up the next
+    // pull. Verifying a large copy takes seconds.
     const spare = new ConcurrencyBudget(this.limits, []);
     for (const ticket of this.running.values())
       (this.verifying.has(ticket) && spare.has(ticket) ? spare : budget).take(ticket);

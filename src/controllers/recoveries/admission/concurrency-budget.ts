@@ -33,7 +33,10 @@ export class ConcurrencyBudget<Item extends Pair = Pair> {
   private readonly isFree: (item: Item) => boolean;
   private total = 0;
 
-  /** `taken` has the items that already run. An item for which `isFree` returns false may not start, whatever the limits allow. */
+  /**
+   * `taken` lists the recoveries or pulls that are already running. `isFree` is an extra condition, such as a bandwidth limit: an item may
+   * start only if `isFree` returns true for it.
+   */
   constructor(limits: AdmissionLimits, taken: Iterable<Pair>, isFree: (item: Item) => boolean = () => true) {
     this.limits = limits;
     this.isFree = isFree;

@@ -3,7 +3,10 @@ import type { ConcurrencyBudget, Pair } from './concurrency-budget.ts';
 /** A sorted queue of recoveries or pulls that wait until the concurrency limits let them start. No two items may compare as equal. */
 export class RecoveryQueue<Item extends Pair> {
   private readonly order: (a: Item, b: Item) => number;
-  /** The items, grouped by donor and recipient. If the limits keep the first item of a group waiting, they keep the whole group waiting. */
+  /**
+   * The waiting items, with one list for each pair of donor and recipient. The limits are set per donor and recipient, so if the first item
+   * of a list has to wait, the rest of that list need not be checked.
+   */
   private readonly byPair = new Map<string, SortedList<Item>>();
 
   constructor(order: (a: Item, b: Item) => number) {

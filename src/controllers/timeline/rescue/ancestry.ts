@@ -49,9 +49,9 @@ export function lostWithOf(entry: RescueEntry | undefined): string | undefined {
 }
 
 /**
- * Whether the operator must wait for the pageserver's list of branches before reporting this timeline as safe. The wait is necessary if
- * another timeline of the tenant has given up WAL, because this timeline may branch off that WAL. `isNew` means that the operator had no
- * baseline for this timeline before this reconcile. The pageserver's last list may then be from before the timeline was created.
+ * Whether the operator must wait for the pageserver's list of branches before it reports this timeline as safe. The wait is needed if
+ * another timeline of the tenant has given up WAL, because only that list shows whether this timeline branches off the lost WAL. `isNew`
+ * says that the operator has only just learned of this timeline's WAL, so the last list that it read may not have the timeline yet.
  */
 export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, isNew: boolean): boolean {
   const others = [...cluster.timelines.withBranchFacts(timeline.tenantId)].filter((each) => each !== record);
@@ -64,9 +64,11 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 }
 
 /**
- * Returns two facts that the branches of this timeline need for their own reconciles. `lostBranches` lists the branches that begin in WAL
- * which this timeline's rescue gives up. `lostWith` is set if this timeline itself begins in WAL that an ancestor has given up. Also
- * requests a reconcile of each branch when `lostWith` changes, or when `lostBranches.isFinal` changes.
+ * Tells this timeline's branches about lost WAL. Their own reconciles read the two returned fields:
+ * - `lostBranches`: the branches that begin in WAL which this timeline's rescue gives up. Its `isFinal` says that the rescue is over.
+ * - `lostWith`: set if this timeline itself begins in WAL that an ancestor has given up.
+ *
+ * When `isFinal` or `lostWith` changes, the function also requests a reconcile of each branch.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,

@@ -134,8 +134,9 @@ export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperI
 }
 
 /**
- * The safekeepers whose replicas a person should move away together. In a timeline with five members, up to four hollow replicas can keep
- * the survivor from being copied. While no compute is connected, those replicas cannot change, so the advice names them all at once.
+ * The safekeepers whose replicas a person is advised to move away so that the rescue can go on. Usually that is only safekeeper `id`. But a
+ * timeline with five members can have up to four hollow replicas (replicas that lack WAL they once had) in the way. If no compute is
+ * connected, those replicas cannot change, so the advice names them all at once.
  */
 function movedTogether(observed: Observed, { replicas, managed }: RescueInput, id: SafekeeperId): SafekeeperId[] {
   const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));
@@ -151,8 +152,8 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;
-  // Unless the rescue is copying a survivor, advise stopping the compute only if it was never elected. A rescue without a survivor creates
-  // new replicas (seeds), and an elected compute may still have WAL to send to them.
+  // Advise stopping the compute only if the rescue is copying a surviving replica, or if the compute has connected but was never elected.
+  // In any other case the rescue creates new, empty replicas, and the elected compute may still have WAL to send to them.
   const isOnlyGreeted = status.term === INITIAL_TERM && status.flushLsn === INVALID_LSN;
   if (rescue?.phase !== 'Copying' && !isOnlyGreeted) return undefined;
   const isGivenUp =
@@ -166,8 +167,8 @@ export function tombstone(observed: Observed, { decision }: RescueInput, id: Saf
 }
 
 /**
- * The obstacle to report if `restore` could not look for partial segments in remote storage; otherwise undefined. The operator keeps
- * retrying the pod's restart while this is reported.
+ * Returns a problem to report if the rescue needs `restore` to search remote storage for partial segments (uploads of unfinished WAL
+ * files), and `restore` could not do so. While the problem is reported, the operator keeps restarting the pod to try again.
  */
 export function unreadStorage(
   { readers }: RescueInput,

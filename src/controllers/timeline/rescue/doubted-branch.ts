@@ -26,9 +26,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
-  // Read the person's decision from the annotation. The annotation is deliberately not marked as handled: after a restart, the operator may
-  // load a ledger from before the decision, and then has to apply the decision again. Applying it twice does no harm. If the branch comes
-  // into doubt a second time, that doubt has a new id, which this annotation does not match.
+  // Read the person's decision from the annotation. Unlike other decisions, this one is never marked as handled. A restarted operator may
+  // load stored state from before the decision, and must then apply the decision again, which does no harm. The annotation cannot decide a
+  // later doubt about the same branch, because each doubt has its own id.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(
@@ -46,9 +46,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Handles a branch whose ancestor no safekeeper lists. The branch is marked as in doubt if the pageserver's position in that ancestor is
- * before the branch point, and does not advance for `CATCH_UP_MS`. The mark is stored with the branch itself, because the operator stores
- * nothing for an ancestor that no safekeeper has listed.
+ * Handles a branch whose ancestor timeline is on no safekeeper. Say that the branch begins at 0/400, but the pageserver has the ancestor's
+ * WAL only up to 0/300. If the pageserver does not advance for `CATCH_UP_MS`, the rest may be lost, so the branch is marked as in doubt,
+ * for a person to decide. The mark is stored with the branch, because the operator stores nothing for such an ancestor.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;
@@ -88,10 +88,12 @@ function findDoubt(context: ReconcileContext) {
 }
 
 /**
- * Why the branch is in doubt, as a key of `DOUBTS`. `owner` is the timeline that stores the doubt, and `id` is the doubt's id. If a rescue
- * of `owner` has put the branch in doubt, `id` is that rescue's id, and there are two cases:
- * - The rescue has made `owner` usable again, so that the baseline of `owner` names the rescue. The result is `Compute`.
- * - The rescue has retired `owner`. The result is `Shards`.
+ * Chooses the text in `DOUBTS` that explains why the branch may depend on lost WAL. `owner` is the timeline with which this doubt is
+ * stored, and `id` identifies the doubt.
+ * - `UnseenAncestor`: the doubt is stored with the branch itself, because its ancestor is on no safekeeper.
+ * - `Compute`: `id` names a rescue that has made `owner` usable again.
+ * - `Shards`: `id` names a rescue that has retired `owner`.
+ * - `Fork`: any other doubt.
  */
 function kindOfDoubt(owner: TimelineRecord, branch: TimelineId, id: string): BranchDoubt {
   if (owner.name.timelineId === branch) return 'UnseenAncestor';

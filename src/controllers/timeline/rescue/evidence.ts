@@ -41,24 +41,24 @@ export const NO_ANSWER: MembershipAnswer = { membership: undefined };
 
 interface Tombstones {
   readonly atMs: number;
-  /** When the safekeeper's process started. `isLasting` is valid only for that process, because a restart may have upgraded Neon. */
+  /** When the tested safekeeper process started. The test's result (`isLasting`) holds only until a restart, which may upgrade Neon. */
   readonly process: ProcessStart | undefined;
   readonly isLasting: Promise<boolean>;
 }
 
 /**
- * For each safekeeper, whether it keeps its tombstones until its next restart (see `findLastingTombstones`). The answer is cached, so that
- * the rescues of all timelines share one request.
+ * For each safekeeper, the cached result of the test in `findLastingTombstones`: whether it runs an old Neon that cannot create a removed
+ * replica again without a restart. With this cache, the rescues of all timelines share one test.
  */
 const tombstones = new WeakMap<object, Tombstones>();
 
 /**
- * Whether a member runs an old Neon (`RescueInput.hasLastingTombstones`). After an exclusion, such a safekeeper keeps a tombstone, and
- * refuses to create the timeline again until the safekeeper is restarted.
+ * Whether any member runs an old Neon with *lasting tombstones*: once a replica was removed with Neon's exclusion request, the safekeeper
+ * refuses to create that timeline again until it is restarted.
  *
- * Safekeepers do not report this behaviour, so the operator tests each safekeeper. The operator asks it to pull a timeline that does not
- * exist, with a membership configuration that omits this safekeeper. A newer Neon refuses the pull as `NotMember`, whereas an old Neon only
- * fails to find the timeline. The test works because Neon added the `NotMember` check in the release that changed the tombstones.
+ * Safekeepers do not report this behaviour, so the operator tests for another change that came in the same Neon release. It asks each
+ * safekeeper to pull a timeline that does not exist, with a member list that omits this safekeeper. A newer Neon responds `NotMember`. An
+ * old Neon does not check the list, and only fails to find the timeline.
  */
 export async function findLastingTombstones(
   { cluster, timeline, clock }: Observed,
@@ -148,9 +148,9 @@ export async function findRemoteWal(
 }
 
 /**
- * Selects the replicas that `findRemoteWal` uses when it searches remote storage for more WAL. The search begins at the highest LSN that
- * these replicas or the pageserver have reached. The safekeeper of one of these replicas reads remote storage on the operator's behalf.
- * `position` is the pageserver's position.
+ * Selects the replicas that `findRemoteWal` may use to search remote storage for more WAL. They serve two purposes:
+ * - The search begins where their WAL ends, or at the pageserver's `position` if that is higher.
+ * - The safekeeper of one of them reads remote storage for the operator.
  */
 function replicasForSearch({ observation, record, rescue }: Observed, position: Lsn): Holder[] {
   const { baseline } = record.positions;
@@ -178,15 +178,14 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 }
 
 /**
- * Decides whether the plan may count on the WAL that was found in remote storage, from the pageserver's `position` up to `endLsn`. A rescue
- * uses that WAL only if it is proven to continue the pageserver's WAL. The proof is that the last commit before `position` is the same in
- * remote storage and on the pageserver.
- * - If the commit is the same, `endLsn` is returned as `remoteLsn`, and the plan counts on the WAL.
- * - If the commit differs or cannot be found, `endLsn` is returned as `unusedRemoteLsn`, and the plan leaves the WAL out.
- * - If the comparison is not possible now, the plan counts on the WAL, and the rescue compares it later. That happens if a request fails,
- *   or if the given replica begins at or after `position`, because a safekeeper reads no WAL from before its replica's start.
+ * Remote storage has WAL from the pageserver's `position` up to `endLsn`. This function decides whether the rescue's plan may use that WAL.
+ * It may only if the WAL continues the pageserver's WAL, so the last commit before `position` is looked up in both places.
+ * - The commit is the same: the plan uses the WAL (`remoteLsn` is `endLsn`).
+ * - The commit differs or cannot be found: the plan leaves the WAL out (`unusedRemoteLsn` is `endLsn`).
+ * - The commit cannot be compared now: the plan uses the WAL, and the rescue compares it later. That happens if a request fails, or if the
+ *   given replica begins at or after `position`, because a safekeeper reads no WAL from before its replica's start.
  *
- * Once the rescue is under way, this function compares nothing, and always returns `endLsn` as `remoteLsn`.
+ * Once the rescue is under way, nothing is compared here, and `remoteLsn` is always `endLsn`.
  */
 async function withoutUnproven(
   observed: Observed,

@@ -98,8 +98,9 @@ export function lastCommitOf(
 }
 
 /**
- * The baseline that the rescue works with. If the replicas have two conflicting histories, a new plan chooses one of them. A rescue that is
- * already under way makes no such choice, because the person agreed to that rescue before the second history was known.
+ * The history of the timeline (its baseline) that the rescue will keep. If the replicas have two conflicting histories, a new plan chooses
+ * one of them. If the conflict appears only while a rescue is under way, nothing is chosen, because the person who approved that rescue did
+ * not know of the second history.
  */
 function historyFor({ rescue, record }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
   const logs = planned.replicas.flatMap(({ status }) => status ?? []);
@@ -111,11 +112,12 @@ function historyFor({ rescue, record }: Observed, planned: Decision['planned'], 
 }
 
 /**
- * The term of a compute that is assumed to have started on outdated replicas (`RescueInput.doubtedTerm`). There are two cases:
- * - Two histories conflict. The result is their highest term, but only if the pageserver's position is known, because only the pageserver
- *   can show which history to keep.
- * - The last rescue has refused to let a running compute continue on the new replicas (seeds). The result is the term of that compute. The
- *   operator assumes that the compute is still running, until another compute has committed on the seeds.
+ * The term of a compute that may have started on outdated replicas, and so may have written WAL over lost commits. The rescue distrusts
+ * such a compute. There are two cases:
+ * - Two histories conflict. The result is the highest term in either, but is undefined until the pageserver's position is known, because
+ *   only the pageserver can show which history to keep.
+ * - The last rescue has refused to let a running compute continue on the new replicas. The result is that compute's term, until another
+ *   compute has committed on the new replicas.
  */
 function doubtedTermOf({ rescue }: Observed, { baseline }: Decision['planned'], pageserver: RescueInput['pageserver']) {
   if (baseline?.conflict !== undefined) return pageserver.kind === 'Position' ? baseline.term : undefined;
@@ -163,8 +165,9 @@ export function judgeRest(
 }
 
 /**
- * Whether the rescue may have to send Neon's exclusion request to a member. In pods with `restore`, that is necessary only if a member has
- * neither a replica nor a seal.
+ * Whether the rescue may have to send Neon's exclusion request, which removes a safekeeper's replica and keeps computes from creating it
+ * again. If the pods have `restore`, the request is needed only for a member that has neither a replica nor a seal (the placeholder that
+ * `restore` leaves).
  */
 function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[]): boolean {
   const answers = managed.map((id) => observation.get(id)?.answer);
@@ -172,11 +175,11 @@ function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[])
 }
 
 /**
- * The members whose `restore` can look for partial segments in remote storage (`RescueInput.readers`).
+ * The members whose init container `restore` can search remote storage for partial segments (uploads of unfinished WAL files).
  *
- * Empty if any member runs an old Neon (`hasLastingTombstones`). Before the search, the rescue may have to send Neon's exclusion request to
- * a member, so that no compute creates an empty replica there. An old Neon would then refuse the rescue's own new replica too, until the
- * safekeeper is restarted.
+ * If any member runs an old Neon (`hasLastingTombstones`), the result is empty, so that there is no search. Before a search, the rescue may
+ * have to block the timeline on a member with Neon's exclusion request, so that no compute creates an empty replica there. On an old Neon,
+ * that block lasts until the safekeeper restarts, and would keep out the rescue's own new replica too.
  */
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
   const readers = new Map<SafekeeperId, StorageReader>();

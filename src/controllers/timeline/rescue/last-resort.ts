@@ -18,8 +18,9 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
   const { cluster, timeline, rescue, paused, clock } = context;
   if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
     return undefined;
-  // Give no advice here if the rescue has refused to go on and `status.rescue.command` already shows how to create a branch. Give none
-  // either if the timeline has its quorum back, because the timeline then needs no new branch.
+  // Do not advise a new branch in two cases:
+  // - `status.rescue.command` already shows how to create one, because the rescue has refused to go on.
+  // - A majority of the replicas is intact again, so that the timeline needs no new branch.
   const { refusal, command } = rescuing?.entry ?? {};
   const isAdvised = mayRetire(refusal) && (refusal !== 'NoPreviousRecord' || command !== undefined);
   const hasOtherWay = isAdvised || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');
@@ -38,8 +39,8 @@ function isStalled({ conditions }: TimelineVerdict): boolean {
 }
 
 /**
- * The branch to advise. If no LSN is known up to which all shards have the same history, the request has a placeholder instead of an LSN,
- * and a person must choose one.
+ * Builds the request for the new branch that a person is advised to create in place of this timeline. The branch should begin at an LSN up
+ * to which all pageserver shards have read the same WAL. If no such LSN is known, the request has a placeholder for the person to fill in.
  */
 export function newBranchAt(context: ReconcileContext, ...facts: Parameters<typeof branchPointOf>): NewBranch {
   const [lsn, doubt] = [branchPointOf(...facts), doubtAboutShards(...facts)];

@@ -7,12 +7,12 @@ import type { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 // Finds out whether a compute still runs, although no safekeeper lists it as connected.
 
 /**
- * Whether a compute connects to one of these seeds within `COMPUTE_RECONNECT_MS`. Throws a Failure if a seed cannot be asked.
+ * Whether a compute connects to one of the rescue's new replicas (`seeds`) within `COMPUTE_RECONNECT_MS`. Throws a Failure if a safekeeper
+ * cannot be asked.
  *
- * A compute that cannot stream to a seed is connected for only about 10 ms each second, so the seed's list of connections nearly always
- * misses it. But at each connection the compute sends its system id, which the seed stores. So this function erases the stored id, and
- * checks whether the id comes back. If no compute connects, the id stays erased. That does no harm, because a new seed has no system id
- * either.
+ * The safekeeper's list of connections would nearly always miss the compute, because a compute that cannot stream WAL is connected for only
+ * about 10 ms each second. But each time it connects, the compute sends its Postgres system id, and the replica stores that id. So this
+ * function erases the stored id, and checks whether it comes back. If it does not, no harm is done: a new replica has no system id either.
  */
 export async function hearsCompute(
   seeds: readonly SafekeeperClient[],

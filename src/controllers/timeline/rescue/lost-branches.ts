@@ -31,8 +31,8 @@ import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 // if the WAL at its branch point is gone. The branch's own replicas may be intact.
 
 /**
- * In these phases the rescue has created new, empty replicas (seeds). They must not be mistaken for a sign that a compute has started the
- * timeline again.
+ * In these phases the rescue itself has created new, empty replicas (seeds). So new replicas are no sign here that a compute has created
+ * the timeline again.
  */
 const SEEDED: ReadonlySet<string | undefined> = new Set(['Seeding', 'Resuming', 'Appending']);
 
@@ -56,9 +56,9 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
 }
 
 /**
- * Whether the stored plan was made while two histories were in conflict. Such a plan lists the branches of both histories as lost, so it
- * does not show which branches are really lost. Two baselines are checked: the one in memory (`before`) and the one in the status. When a
- * conflict ends, the status keeps the old baseline and plan until the next status write succeeds.
+ * Whether the rescue plan in the status was made while the timeline had two conflicting histories. Such a plan lists the branches of both
+ * histories as lost, although some may be intact. The conflict is looked up both in memory (`before`) and in the status, because after a
+ * conflict has ended, the status keeps the old plan until the next successful write.
  */
 function isFromConflict({ status }: Observed, before: Baseline | undefined): boolean {
   return (before?.conflict ?? status.baseline?.conflict) !== undefined;
@@ -101,12 +101,11 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * If a member reports no replica, stores the timeline's highest branch point in the baseline as `owedLsn`. Only branch points beyond the
- * pageserver's position count.
+ * Remembers a branch point as proof of how far the timeline's WAL once reached (`baseline.owedLsn`). This is done if a member is
+ * unreachable or has lost its replica, and uses the highest branch point beyond the pageserver's position.
  *
- * A branch point proves that the WAL once reached that far. The remaining members may lack that WAL, and could elect a compute that writes
- * different WAL in its place. Without `owedLsn`, the loss of the original WAL would then go unnoticed. Nothing is stored during a rescue,
- * because the rescue's plan lists the branches.
+ * Say that a branch begins at 0/400, and the remaining replicas end at 0/300. They could elect a compute that writes different WAL from
+ * 0/300 on. Only the stored 0/400 would then show that WAL was lost. Nothing is stored during a rescue, whose plan lists the branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -143,9 +142,9 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
  * overwritten. Undefined if no WAL is gone.
  */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // Return no LSN without `spec.pageservers`. The LSN is used to find the branches that begin after it, and only a pageserver can list
-  // branches. Storing the LSN for later would do harm: by the time that `spec.pageservers` is set, intact branches may have been created
-  // after that LSN, and they would wrongly be marked as in doubt.
+  // The result is used to find the branches that begin in the lost WAL, and only a pageserver can list branches. So return nothing if
+  // `spec.pageservers` is not set. Keeping the LSN until the field is set would do harm: branches created in the meantime from the new WAL
+  // are intact, but would be suspected of beginning in the lost WAL.
   if (observed.cluster.pageservers === undefined) return undefined;
   // When a conflict between two histories ends, count the WAL as given up from the LSN where they diverge. The pageserver may have switched
   // from one history to the other at each crash, so a branch that begins after that LSN may belong to either.
@@ -160,10 +159,10 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 }
 
 /**
- * The LSN from which WAL may have been replaced without the operator noticing. This is the start of a new term, on two conditions:
- * - The term begins before `owedLsn`, an LSN that is known to have been committed, such as a branch point.
- * - The pageserver has restarted since the operator last read the timeline.
- * The compute of that term may then have started on outdated disks, and replaced the WAL up to `owedLsn`.
+ * The LSN from which a compute that started on outdated disks may have overwritten commits unnoticed. Say that the WAL is known to be
+ * committed up to 0/400 (`owedLsn`), for example because a branch begins there, and a new term begins at 0/300. The result is then 0/300,
+ * but only if the pageserver has restarted since the operator last read the timeline. Without a restart, the pageserver would not accept
+ * other WAL in place of those commits.
  */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,
@@ -175,8 +174,9 @@ function possibleCut(
 }
 
 /**
- * The LSN at which a compute or a rescue created the timeline again, if that happened before the operator stored its first baseline. The
- * operator learns of this only when an old disk returns with a replica that begins before that LSN.
+ * Detects a loss of WAL from before the operator first saw the timeline. Say that the replicas have always been seen to begin at 0/400, and
+ * now an old disk returns with a replica that begins at 0/100. A compute or a rescue must then have created the timeline again at 0/400,
+ * and that LSN is returned.
  */
 function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
   if (baseline?.replacedBytes === undefined || (before?.replacedBytes ?? before?.decidedLsn) !== undefined)
@@ -209,7 +209,7 @@ function cutByPerson(
   return isOther || entry.pageserverLsn === undefined ? soundEnd(before, survivor) : undefined;
 }
 
-/** The LSN from which a compute has gone on with another history, without a person's decision. */
+/** The LSN from which a compute has replaced the timeline's WAL with different WAL, without a rescue or another decision by a person. */
 function cutByNeon(
   { rescue, status, ingested }: Observed,
   { planned, rescuing }: Acted,
@@ -236,9 +236,9 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // The stored plan lists lost branches, and no rescue has begun. If a new compute was elected, return the LSN at which its first term
-  // begins, even if its WAL agrees with the baseline. The compute may have replaced WAL beyond the baseline's end, and a lost branch may
-  // begin there.
+  // A rescue is planned but has not begun, and its plan lists branches whose branch point is lost. If a new compute was elected meanwhile,
+  // count the old WAL as gone from where that compute's first term begins. Do so even if its WAL matches all commits that the operator has
+  // seen: the compute may have overwritten later WAL, in which one of those branches begins.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
@@ -250,9 +250,9 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 }
 
 /**
- * Adds to the timeline's `BranchFacts` which of its branches are lost or in doubt after its last rescue. If the timeline is itself a lost
- * branch, the function adds the timeline's own id instead. An entry in the ancestor's `BranchFacts` would not be enough, because Neon can
- * detach a branch from its ancestor.
+ * Stores the result of a finished rescue in the timeline's `BranchFacts`: which of its branches begin in lost WAL, and which may. If this
+ * timeline itself begins in WAL that its ancestor has lost, the function stores that fact instead. The ancestor's `BranchFacts` are not
+ * enough for that, because Neon can detach a branch from its ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
@@ -268,9 +268,9 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
 }
 
 /**
- * The branches that may or may not be lost at the end of a rescue. A compute has written WAL past their branch points. If that compute has
- * been running since before the loss, it has sent the original WAL, and the branches are intact. But nothing proves that the compute is the
- * one from before the loss.
+ * The branches for which a finished rescue cannot tell whether they are intact. The WAL at their branch points was lost, and a compute has
+ * since sent WAL for those LSNs. If that compute has been running since before the loss, it has sent the original WAL, and the branches are
+ * intact. But it may also be a new compute that has written different WAL.
  */
 function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: RescueEntry): TimelineId[] {
   if (rescue?.phase !== 'Resuming' || entry.compute !== 'Started') return [];
@@ -280,7 +280,10 @@ function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: Rescue
     .filter((id) => rescue.lostBranches.includes(id) && entry.lostBranches?.includes(id) !== true);
 }
 
-/** The branches that may mix the histories of two shards. They are listed only once, in the reconcile that retires the timeline. */
+/**
+ * The branches whose data may be inconsistent, because two pageserver shards may have read different WAL up to the branch point. They are
+ * returned only once, in the reconcile that retires the timeline.
+ */
 function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, entry: RescueEntry): TimelineId[] {
   const ingested = cluster.pageservers?.positions.ingested(timeline);
   if (status.rescue?.phase === 'Retired' || ingested === undefined) return [];
@@ -291,12 +294,12 @@ function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, 
 }
 
 /**
- * Classifies the branches that begin after `cutLsn`, the LSN after which WAL was given up. `planned` has the branches that the stored
- * rescue plan lists as lost.
- * - A branch is lost if it existed before new WAL reached its branch point. That is true of all branches in `planned`.
- * - Any other branch is in doubt if it is in the first list of branches that the pageserver returns after the WAL was given up. It could
- *   come from the WAL that was given up or from the new WAL, so a person has to decide.
- * - A branch that is missing from that first list was created from the new WAL, and is intact.
+ * The timeline's old WAL after `cutLsn` was given up, and new WAL may have been written at the same LSNs. This function decides, for each
+ * branch that begins after `cutLsn`, whether the branch was created from the old WAL.
+ * - Lost: the branch existed before new WAL reached its branch point. That includes `planned`, which the rescue's plan lists as lost.
+ * - In doubt: any other branch in the first list of branches that the pageserver returns after the loss. It may come from the old or the
+ *   new WAL, so a person has to decide.
+ * - Intact: a branch that is not in that first list, and so was created from the new WAL.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

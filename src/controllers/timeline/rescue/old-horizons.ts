@@ -8,10 +8,11 @@ import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { correlation, type Observed } from '../steps.ts';
 
 /**
- * Marks a replica's `peer_horizon_lsn` as invalid if the value comes from a history that a rescue has given up. Such a value lies past the
- * end of the WAL that was kept, and so suggests that every member once had more WAL than it has now. A `restore` that lacks the baseline
- * would conclude that all replicas are hollow, and would seal its own safekeeper's replica. If a request fails, the next reconcile repeats
- * the request.
+ * Marks a replica's `peer_horizon_lsn` (the LSN that all members have reached) as invalid if it points into WAL that a rescue has given up.
+ *
+ * Say that the rescue kept the WAL up to 0/300, but `peer_horizon_lsn` still says 0/400. All replicas then seem to have lost WAL. If
+ * `restore` does not know of the rescue, it would replace its safekeeper's intact replica with a placeholder (a seal). If a request fails,
+ * the next reconcile repeats it.
  */
 export async function voidOldHorizons(
   observed: Observed,
@@ -43,10 +44,12 @@ export async function voidOldHorizons(
 }
 
 /**
- * True while the rescue copies its survivor, and from the rescue's end until a compute's first commit. In both periods, a
- * `peer_horizon_lsn` past the end of the WAL is taken to come from the history that was given up. After new commits, such a value may
- * instead show that WAL was lost again. `voidOldHorizons` then marks the value as invalid only if some replica still has WAL of the old
- * history up to that `peer_horizon_lsn`.
+ * Whether nothing has been committed since the rescue chose which WAL to keep. That holds while the rescue copies the surviving replica,
+ * and from the rescue's end until a compute's first commit.
+ *
+ * During that time, a `peer_horizon_lsn` past the end of the WAL is taken to be left over from the WAL that was given up. Later it may
+ * instead show a new loss. So from then on, `voidOldHorizons` marks it as invalid only if some replica still has the old WAL up to that
+ * LSN.
  */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   if (rescue?.phase !== 'Done' || baseline === undefined) return rescue?.phase === 'Copying';

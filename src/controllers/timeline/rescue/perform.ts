@@ -81,14 +81,14 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
   }
 }
 
-/** Deletes a replica, and leaves a tombstone. */
+/** Deletes a replica with Neon's exclusion request. The safekeeper keeps a note of the deletion (a tombstone). */
 async function exclude(observed: Observed, { id, seed }: Extract<Change, { kind: 'Exclude' }>, signal: AbortSignal) {
   const { timeline, observation } = observed;
   const client = clientIn(observed, id);
   if (seed !== undefined) await client.createTimeline({ timeline, ...seedSettings(seed) }, signal);
-  // Set the replica's membership generation to 0 first, so that the exclusion can use generation 0. A safekeeper accepts an exclusion only
-  // with at least the replica's generation. The tombstone then refuses every new replica whose generation is not higher than the
-  // exclusion's. So an exclusion with the replica's original generation would block the seed that the rescue creates next.
+  // Exclude the replica with membership generation 0. After an exclusion, a safekeeper creates the timeline again only with a higher
+  // generation than the exclusion's. So an exclusion with, say, generation 3 would block the new replica of generation 3 that the rescue
+  // creates next. A safekeeper refuses an exclusion with a lower generation than its replica's, so first set the replica's generation to 0.
   if ((statusOf(observation, id)?.membership.generation ?? 0) > 0)
     await client.overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
   await client.exclude(timeline, NO_MEMBERSHIP, signal);

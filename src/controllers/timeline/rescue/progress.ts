@@ -87,8 +87,9 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
     return { ...acted, planned: { ...acted.planned, plan: joined }, rescuing };
   }
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // Choose the status message. If a rescue is the only way out that the status offers, the message describes what was lost. Otherwise the
-  // message says why an ordinary recovery is blocked. Where both a rescue and `force-donor` would work, the status offers only the rescue.
+  // Choose the status message. If the status offers a rescue as the only way out, say what was lost. Otherwise say why an ordinary recovery
+  // is blocked. A rescue also counts as the only way out if the annotation `force-donor` would work too, because the status then does not
+  // offer that annotation.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -103,7 +104,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
 }
 
 /**
- * The result of a reconcile in which the rescue has taken a step. `decided` is the plan that was agreed to, in the form of `status.rescue`.
+ * Builds the result of a reconcile in which the rescue has taken a step. `decided` is the `status.rescue` of the plan that was approved.
+ * The new status keeps that plan's `times`, `restarts` and `walForeignBytes`.
  */
 export function inProgress(
   observed: Observed,
@@ -162,9 +164,9 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
-  // Remove `foreignTerm` from an abandoned rescue. That field has the term of a compute that was suspected of running on outdated replicas.
-  // The timeline needs no rescue any more, so the suspicion is over. If the term stayed, a later rescue plan would inherit it, and refuse a
-  // compute that has proved to be healthy.
+  // An abandoned rescue may have suspected a compute of running on outdated replicas, and stored that compute's term in `foreignTerm`. The
+  // timeline no longer needs a rescue, so the compute has proved to be healthy. Remove the field, or a later rescue would inherit it and
+  // refuse that compute.
   const result = status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined } : status.rescue;
   const rescuing = { entry: isKept ? result : undefined };
   const listens =

@@ -29,10 +29,11 @@ export function isRecent({ clock, readAtMs }: Observed, reading: PageserverReadi
 }
 
 /**
- * Whether a plan may be acted on although it was made with a reading of the pageserver that was too old (`answer`). Two things must hold:
- * - The pageserver was read again in the meantime, and reported the same values for everything in `PLANNED_WITH`.
- * - Planning has taken so long that this second reading may be too old by the next reconcile. If the second reading is still fresh, no
- *   exception is needed, because the next reconcile can act on that reading.
+ * A rescue's plan was made with a response of the pageserver (`answer`) that was too old. Returns true if the rescue may start anyway,
+ * because a newer response confirms the old one. Both of these must hold:
+ * - The newer response has the same values in all fields that the plan depends on (`PLANNED_WITH`).
+ * - The newer response may itself be too old by the next reconcile, because planning is slow. If it is still fresh, the rescue can simply
+ *   wait for the next reconcile.
  */
 export function isConfirmedMeanwhile(observed: Observed, { answer }: PageserverReading): boolean {
   const later = observed.cluster.pageservers?.positions.read(observed.timeline);

@@ -91,10 +91,11 @@ export async function compareRemoteWal(
 }
 
 /**
- * Whether remote storage has a different history than the baseline. The function computes a digest of the remote WAL in the range that the
- * baseline's fingerprint covers, and compares the two. False if the baseline has no fingerprint that can be compared. The replica on
- * safekeeper `id` must be a seed, because a safekeeper that has its own WAL files reads those instead of remote storage. Throws a Failure
- * if remote storage cannot be read now.
+ * Whether the WAL in remote storage differs from the WAL that the operator saw on the replicas. The operator has stored a digest of one
+ * range of that WAL (the baseline's fingerprint), and compares it with a digest of the same range in remote storage. False if no stored
+ * digest can be compared. Throws a Failure if remote storage cannot be read now.
+ *
+ * The replica on safekeeper `id` must be new and empty (a seed). A safekeeper with its own WAL files would read those instead.
  */
 export async function contradictsBaseline(
   { cluster, timeline, record }: Asking,

@@ -162,8 +162,8 @@ export class Rescuer {
       case 'Copy':
         return { step, rescue };
       case 'Restart':
-        // If the step has no seed, `restore` copies the survivor when the pod restarts. That copy may need a fence, which the cluster's
-        // spec may forbid. Creating a seed needs no fence.
+        // When the pod restarts, `restore` either creates a new, empty replica (`step.seed`) or copies the surviving replica. Only the copy
+        // may need a fence (raising the members' term), so only the copy can be forbidden by `fencing: Never`.
         return step.seed === undefined && isFenceForbidden(observed, step.id)
           ? { step: { kind: 'Wait', on: 'Compute' }, rescue, obstacle: { kind: 'FenceForbidden', id: step.id } }
           : { step, rescue, obstacle: unreadStorage(input, rescue, step) };
@@ -206,9 +206,9 @@ function allowsAutoRescue({ cluster, object }: Observed): boolean {
 }
 
 /**
- * Makes the rescue's plan, and compares the person's annotation with the plan. If the annotation names another plan, it is marked as
- * handled, so that it cannot start a rescue later. A plan's id is derived from the last handled annotation, so in that case the plan is
- * made a second time.
+ * Makes the rescue's plan, and checks whether the person's annotation approves this plan. An annotation that names another plan is marked
+ * as handled, so that it cannot start a rescue later. Marking it changes the plan's id, which is derived from the last handled annotation,
+ * so the plan is then made again.
  */
 function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
   const { status } = observed;
@@ -222,10 +222,11 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * Returns the stored rescue plan, as input for the next plan. The stored `lostBranches` may list intact branches: after a crash of the
- * pageserver, a branch looks lost until the pageserver has read up to the branch point again. If the baseline shows a second history, the
- * next plan would inherit these wrong entries. So in that case the result lists only the branches that the timeline's `BranchFacts` also
- * list as lost.
+ * Returns the rescue plan from the status, as input for the next plan.
+ *
+ * Its list `lostBranches` may wrongly name intact branches: after a crash of the pageserver, a branch looks lost until the pageserver has
+ * read up to the branch point again. If the timeline has had two different histories, the next plan would inherit those wrong entries. So
+ * in that case only the branches that are known to be lost (`record.branches.lost`) stay in the list.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -264,8 +265,8 @@ function entryOf(
 }
 
 /**
- * The step that a rescue may take while it is held up by `veto`, such as a pause. The rescue may still undo its temporary changes, and a
- * person can still cancel it. An operator that is not the leader takes no step at all.
+ * Chooses the step to take in place of `next` while the rescue may not go on, for example during a pause (`veto` says why). The rescue may
+ * only undo its temporary changes, or be cancelled. Otherwise it waits. An operator that is not the leader always waits.
  */
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;

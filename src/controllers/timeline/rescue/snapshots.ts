@@ -6,8 +6,8 @@ import type { SafekeeperPod } from '../../access/discovery/pods.ts';
 type Pod = Partial<Pick<SafekeeperPod, 'sealed' | 'hasRestore'>> | undefined;
 
 /**
- * What the pods report about the outdated replicas that `restore` has moved to quarantine and replaced by a seal. The function's name calls
- * them snapshots, because they typically come from a volume that was rolled back.
+ * Collects what the pods report about this timeline's replicas in their `quarantine/` directories. `restore` moves a replica there if it is
+ * outdated, typically because the volume was rolled back to a snapshot.
  */
 export function findSnapshots(
   pods: ReadonlyMap<SafekeeperId, Pod>,
@@ -30,10 +30,10 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
 }
 
 /**
- * Whether the pod may have a replica of this timeline in quarantine that the operator does not know of. That is possible in two cases:
- * - The pod has no `restore`.
- * - `restore` has reported a truncated list of sealed timelines, which omits this one. The list begins with the timelines that have a
- *   replica in quarantine. So an omitted timeline can have such a replica only if the last listed timeline has one.
+ * Whether the pod may have a replica of this timeline in its `quarantine/` directory without reporting it. That is possible in two cases:
+ * - The pod has no `restore` container, which would report the replica.
+ * - The list that `restore` reports was too long, and may have been cut before this timeline. Timelines with a replica in quarantine come
+ *   first in the list. So one of them can have been cut off only if the last entry has a replica in quarantine too.
  */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};

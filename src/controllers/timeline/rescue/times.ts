@@ -46,7 +46,10 @@ export async function findTimes(
   return { ...times, ...timesOfReplacedCommits(plan, span, shared?.lastCommitMs) };
 }
 
-/** When the commits were made that other WAL has replaced. `lastSharedMs` is the time of the last commit that both histories have. */
+/**
+ * The period in which the lost commits were made, if a compute has overwritten them with different WAL. `lastSharedMs` is the time of the
+ * last commit before the overwritten range.
+ */
 function timesOfReplacedCommits(plan: RescuePlan, span: ReplacedSpan, lastSharedMs: number | undefined) {
   return {
     lostAfter: startOfLoss(lastSharedMs, span.untilLsn > span.fromLsn ? span.untilMs : 0),
@@ -66,11 +69,11 @@ function timesOfLastCommits({ lsn, committedLsn }: RescuePlan, baseline: Baselin
 }
 
 /**
- * The start of the period in which the lost commits were made. Normally that is `precedingMs`, the time of the pageserver's last commit
- * before the lost WAL. `seenMs` is when the operator saw the lost commits, or 0 if that is unknown.
+ * The time after which the lost commits were made. Normally that is `precedingMs`, the time of the pageserver's last commit before the lost
+ * WAL. `seenMs` is when the operator saw the lost commits, or 0 if that is unknown.
  *
- * Undefined if `precedingMs` is later than `seenMs`. The pageserver's commit is then newer than the lost commits. So it comes from a
- * compute that has started on outdated replicas, and does not show when the lost commits were made.
+ * Undefined if the two times contradict each other. Say that the operator saw the lost commits at 10:00, but the pageserver's "preceding"
+ * commit is from 10:05. That commit then comes from a compute that started later on outdated replicas, and says nothing about the loss.
  */
 function startOfLoss(precedingMs: number | undefined, seenMs: number): string | undefined {
   return seenMs > 0 && (precedingMs ?? 0) > seenMs ? undefined : format(precedingMs);
@@ -82,8 +85,8 @@ function losesLastCommits({ replacedBytes, refusal }: RescuePlan): boolean {
 }
 
 /**
- * Whether the pageserver may by now have a commit whose time the stored plan lacks. That is so if the pageserver reported no commit when
- * the plan's times were stored, and its position has changed since.
+ * Whether to ask the pageserver again for the time of its last commit. That is worthwhile if it reported no commit when the plan was
+ * stored, and its position has changed since.
  */
 function mayHaveFirstCommit(stored: RescueEntry | undefined, { pageserverLsn }: RescuePlan): boolean {
   const hasMoved = pageserverLsn !== undefined && stored?.pageserverLsn !== formatLsn(pageserverLsn);
@@ -91,9 +94,8 @@ function mayHaveFirstCommit(stored: RescueEntry | undefined, { pageserverLsn }: 
 }
 
 /**
- * Whether the only lost commits are those that a compute has overwritten with another history. `ReplacedSpan` is their LSN range. If so,
- * the span's `untilMs` says when the last lost commit was seen. If the plan also gives up that compute's own commits, the time of the last
- * lost commit is not known.
+ * A compute has overwritten the commits from `fromLsn` to `untilLsn` with different WAL. Returns true if the plan loses nothing else, so
+ * that the time of the last lost commit is known. It is not known if the plan also gives up that compute's own commits.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;
