@@ -15,8 +15,8 @@ import { memoized } from './state/shared.ts';
 // Collects the states of clusters and timelines for the metrics.
 
 /**
- * Yields the state of every timeline of every usable cluster. Then yields the state of each remaining SafekeeperTimeline object, for
- * example an object whose cluster is unusable. Timelines in the same state share one result object.
+ * Yields each timeline's state for the metrics. If the operator can manage a cluster, the states of the cluster's timelines come from
+ * memory. For any other SafekeeperTimeline, for example one whose cluster has an invalid spec, the state comes from the object's status.
  */
 export function* observeTimelines(
   registry: ClusterRegistry,

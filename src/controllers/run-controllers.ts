@@ -61,7 +61,10 @@ const TIMELINE_RECONCILE_TIMEOUT_MS = 180_000;
  * process.
  */
 const DRAIN_TIMEOUT_MS = 0;
-/** Caps the backoff, so that everything is reconciled soon after the API server is back, however long it was away. */
+/**
+ * The longest delay before a failed reconcile is retried. Even after a long outage of the API server, everything is reconciled within this
+ * time of the server's return.
+ */
 const RETRY_DELAY_MAX_MS = 30_000;
 
 /**

@@ -10,9 +10,9 @@ export type Terminating =
   { readonly kind: 'Expected'; readonly afterMs: number } | { readonly kind: 'Held'; readonly message: string };
 
 /**
- * Decides what to do about an object that is being deleted. Undefined if the object is not being deleted. The operator no longer manages
- * such an object, but a finalizer may keep the object from disappearing. The object's status must then be changed, or the status would go
- * on saying that all is safe.
+ * Checks whether the object's deletion is taking too long, for example because of a finalizer. Undefined if the object is not being
+ * deleted. The operator stops managing an object as soon as its deletion begins. So an object that lingers needs a new status: its old
+ * status would go on saying that all is safe.
  */
 export function judgeTerminating(
   { kind, metadata }: KubeObject,
@@ -22,7 +22,8 @@ export function judgeTerminating(
   if (deletionTimestamp === undefined) return undefined;
   const sinceMs = Date.parse(deletionTimestamp);
   const afterMs = sinceMs + DELETION_TIMEOUT_MS - clock.wallTimeMs();
-  // Cap the wait. Otherwise the check would be postponed for long if the operator's clock shows a much earlier time than the API server's.
+  // Wait at most `DELETION_TIMEOUT_MS`. The deletion time comes from the API server's clock. If that clock is an hour faster than the
+  // operator's, `afterMs` is an hour too long.
   if (afterMs > 0) return { kind: 'Expected', afterMs: Math.min(afterMs, DELETION_TIMEOUT_MS) };
   const holder = finalizers.length === 0 ? '' : `, and is held up by the finalizer ${finalizers.join(', ')}`;
   const result =

@@ -11,8 +11,8 @@ export function isUnexpected(error: unknown): boolean {
 }
 
 /**
- * The message for an unexpected error. `stops` says what does not happen because of the error, and is worded so that it
- * can follow ", so".
+ * The status message for an error that has ended a reconcile. `stops` is the consequence of the error, for example "this cluster is not
+ * reconciled".
  */
 export function describeUnexpected(error: unknown, stops: string): string {
   if (!isUnexpected(error)) {
@@ -31,7 +31,8 @@ export interface UnexpectedOptions {
 
 const REPORT_TIMEOUT_MS = 10_000;
 /**
- * If reconciles keep failing for this long, even with expected errors, the status says so. Otherwise the last status would look current.
+ * When all reconciles of an object have failed for this long, the object's status reports the error, even if the error is not a bug.
+ * Without that report, people would mistake the old status for the current state.
  */
 const FAILING_MAX_MS = 60_000;
 

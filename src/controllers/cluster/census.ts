@@ -43,13 +43,14 @@ export interface Census {
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
   /**
-   * One timeline, as `tenant/timeline`, whose term is too high for the operator's clock. A fence derives its term from the current time.
-   * This timeline's term corresponds to a time well in the future, so an earlier fence was raised with a clock that showed a later time.
+   * A timeline (`tenant/timeline`) whose term shows that a clock is or was wrong. Before a copy, the operator raises the members' term to a
+   * number computed from the current time. This timeline's term stands for a time that, by the operator's clock, is still well in the
+   * future.
    */
   readonly aheadOfClock: string | undefined;
   /**
-   * Safekeepers to which a compute does not stream WAL, as in `maintenance.detached`. Unlike that field, this one ignores timelines with a
-   * replaced member: it is normal that their computes do not know that member's successor yet.
+   * The safekeepers to which a running compute does not stream WAL. Unlike `maintenance.detached`, this list ignores timelines with a
+   * replaced member. It is normal that their computes do not know the new member yet.
    */
   readonly detached: readonly SafekeeperId[];
 }

@@ -10,13 +10,17 @@ import { REASONS } from '../../domain/conditions/reasons.ts';
 const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 3];
 
 /**
- * Seals of timelines that the operator does not know, for example after all disks were wiped and the SafekeeperCluster was created again.
- * Only a person can remove these seals, because the operator cannot tell whether the disks were wiped on purpose or lost by accident.
+ * Seals (the placeholders that `restore` leaves for timelines that it could not copy) whose timelines the operator does not know. They
+ * appear, for example, after all disks were wiped and the SafekeeperCluster was created again. Only a person can remove them, because the
+ * operator cannot tell whether the disks were wiped on purpose.
  */
 export interface ForgottenSeals {
   readonly timelineIds: readonly string[];
   readonly pods: readonly SafekeeperPod[];
-  /** Set if the operator knows no timeline at all, and most pods have seals of unknown timelines. */
+  /**
+   * Whether the cluster seems to have nothing but these seals: the operator knows no timeline at all, and more than half of the pods have
+   * seals.
+   */
   readonly areAllThereIs: boolean;
 }
 

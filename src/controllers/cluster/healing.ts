@@ -28,7 +28,8 @@ export function healingOf(
   if (remaining === undefined) return last;
   if (remaining === 0) return undefined;
   if (last === undefined) return { by, startedAt: formatTimestamp(wallTimeMs), restored: 0, remaining };
-  // While a refill makes no progress, keep the old estimate of its end time, so that the refill shows as overdue.
+  // If `restore` has copied no timeline since the last update, keep the old estimate of when it will finish. That time will pass, and so
+  // people can see that `restore` is overdue.
   if (by === 'Restore' && remaining === last.remaining) return last;
   const healed = by === 'Restore' ? last.remaining - remaining : healedBetween(before.timelines ?? counts, counts);
   return withPace(
@@ -38,8 +39,9 @@ export function healingOf(
 }
 
 /**
- * How many timelines were healed between two counts: the smaller of the decrease in `degraded` and the increase in `redundant`. Neither
- * number alone would do, because deleting a timeline can also lower `degraded`, and creating one also raises `redundant`.
+ * How many timelines were healed between two updates of the status. Healing a timeline lowers `degraded` and raises `redundant`, so the
+ * result is the smaller of those two changes. One change alone would mislead: deleting a timeline can also lower `degraded`, and creating
+ * one also raises `redundant`.
  */
 function healedBetween(before: TimelineCounts, now: TimelineCounts): number {
   return Math.min(before.degraded - now.degraded, now.redundant - before.redundant);

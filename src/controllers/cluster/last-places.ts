@@ -20,7 +20,8 @@ export function withLastPlaces(
     const pod = pods.find(({ waitingId }) => waitingId === entry.id)?.name ?? last?.pod;
     // Do not name a pod that already appears in another safekeeper's entry, because commands find a safekeeper by the name of its pod.
     if (pod === undefined || entries.some((other) => other.pod === pod)) return { ...entry, node: last?.node };
-    // Look for a running `restore` by the pod's name, because `restore` does not report the safekeeper's id until it has a roster.
+    // Check by the pod's name, not by the safekeeper's id, whether `restore` is running. `restore` reports no id until the operator has
+    // told it the id in a pod annotation.
     const isRestoring = unidentified.some((each) => each.pod === pod && each.isRestoring === true);
     return {
       ...entry,

@@ -41,7 +41,8 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
       const patched = await unlessGone(client.mergePatch(CONFIG_MAPS, at, patch, signal));
       noteSharing(page, patched?.binaryData);
       if (patched !== undefined) return;
-      // Create the ConfigMap by server-side apply, because RBAC can limit an apply to certain names, but not a create.
+      // Create the ConfigMap by server-side apply, not by a create request. RBAC can restrict an apply to the ledger's ConfigMap names,
+      // whereas the permission to create would cover every name.
       const metadata = { ...at, annotations, labels: { [labels.managedBy]: 'safekeeper-operator' } };
       const fieldManager = `safekeeper-operator-${clusterUid}`;
       await client.apply(CONFIG_MAPS, { metadata, binaryData }, { fieldManager, force: true }, signal);

@@ -120,9 +120,9 @@ export class Ledgers {
   }
 
   /**
-   * Whether to retry after the API server has forbidden reading the ledger. The operator retries only if the cluster's status shows that a
-   * ledger exists. The permission may be missing only briefly, for example while roles are replaced. If the operator went on without
-   * reading the ledger, its first write would destroy the stored entries.
+   * Whether to wait and retry after the API server has forbidden reading the ledger. True for up to `PERMISSION_WAIT_MS`, if the cluster's
+   * status shows that a ledger exists. The permission may be missing only briefly, for example while roles are replaced. Going on at once
+   * would be harmful, because the operator's first write would overwrite the entries that it could not read.
    */
   private awaitsPermission(cluster: SafekeeperCluster): boolean {
     const nowMs = this.options.clock.monotonicMs();

@@ -15,7 +15,8 @@ export function sharedWith(
   const all = [...timelines.values()].flatMap((record) => {
     const { name, verdict } = record;
     const witness = verdict?.witnesses.find((other) => other !== id && isUp(other));
-    // If the timeline's members are unknown, assume that the safekeeper is a member unless the stored facts rule that out.
+    // If the timeline's members are unknown now, go by what the operator remembers. If it remembers no members either, assume that the
+    // safekeeper is one.
     const mayBeMember =
       verdict?.sets.length === 0 ? record.involves(id) : verdict?.sets.some((set) => set.includes(id));
     return witness === undefined || verdict?.isObsolete !== false || mayBeMember !== true

@@ -42,7 +42,8 @@ export function restartsWith({ timelines }: ClusterRuntime, id: number): number[
 }
 
 /**
- * The safekeepers that the operator may restart for a repair. If there are none, the safekeepers that a person may restart for a repair.
+ * The safekeepers whose pod may be restarted now to repair a replica. These are the ones that the operator would restart by itself or, if
+ * there are none, the ones that a person may restart.
  */
 function repairableIds(cluster: ClusterRuntime): number[] {
   const own = repairsOf(cluster);
@@ -60,8 +61,9 @@ export function maintenanceOf(
 ): Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'> {
   const { timelines, podWatch } = cluster;
   const { maintenance } = census;
-  // A safekeeper may have come back after a person declared it gone for a rescue. If that safekeeper is now down only for a restart, do not
-  // list it as gone. Otherwise another pod could be stopped during the restart.
+  // `gone` lists the safekeepers that a person has declared gone for good in a rescue. Such a safekeeper may have returned since, and be
+  // down now only because its pod is being restarted. Leave it out of the list in that case. Otherwise a second pod could be stopped during
+  // the restart.
   const isGone = (id: SafekeeperId) => !podWatch.restarts.isExpectedBack(id);
   const gone = maintenance.allowed ? [] : goneIds(timelines.values()).filter(isGone);
   const repairable = maintenance.allowed ? [] : repairableIds(cluster);

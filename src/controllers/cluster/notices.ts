@@ -124,8 +124,8 @@ function when<Detail>(detail: Detail | undefined, describe: (detail: Detail) => 
 }
 
 /**
- * The message for each current problem, by the problem's reason. Most reasons have fixed advice. `LeftoverSeals` carries its own advice as
- * well, because that advice names pods.
+ * The message for each of the cluster's current problems, by the problem's reason. The advice on what to do normally comes from the table
+ * `NOTICE_STEPS`. Only `LeftoverSeals` brings its own advice, because its commands name particular pods.
  */
 type Problems = { readonly [Key in keyof typeof NOTICE_STEPS]?: string | undefined } & {
   readonly LeftoverSeals?: Alarm | undefined;

@@ -35,8 +35,8 @@ function isOlder({ metadata: a }: SafekeeperCluster, { metadata: b }: Safekeeper
 }
 
 /**
- * The safekeepers of a cluster: from its spec, or from its status if it discovers pods. Unreachable ones are left out,
- * because their addresses may belong to pods of another cluster by now.
+ * The safekeepers of a cluster: those that its spec lists or, if the cluster discovers pods, the reachable ones in its status. The address
+ * of an unreachable safekeeper in the status may belong to another cluster's pod by now.
  */
 function locationsOf({ spec, status }: SafekeeperCluster): readonly SafekeeperLocation[] {
   return spec.safekeepers ?? status?.safekeepers?.filter(({ reachable }) => reachable) ?? [];

@@ -63,14 +63,14 @@ const SETTLING_POLL_MS = 100;
 export class ClusterReconciler {
   private readonly options: ClusterReconcilerOptions;
   /**
-   * For each cluster, a snapshot from the last time its timelines were enqueued: the safekeepers, which of them were reachable, the spec
-   * and the pause.
+   * For each cluster, its state after the previous scan: its safekeepers, which of them were reachable, its spec, and whether it was
+   * paused. If this state has changed at the next scan, timelines are reconciled again.
    */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   /**
-   * The operator searches for replicas that a compute has created again, by comparing two scans. This map has, for each cluster, the newest
-   * scan that was searched. That is not always the previous scan: a reconcile can fail after scanning but before searching, for example on
-   * a conflict when it writes the status.
+   * For each cluster, the last scan that `findRecreated` has examined. That function compares the next scan with this one, to find replicas
+   * that a compute has created again. The previous scan cannot simply be used instead, because its reconcile may have failed before calling
+   * `findRecreated`.
    */
   private readonly searchedScans = new WeakMap<ClusterRuntime, Inventory>();
   private readonly refills: Refills;
@@ -139,9 +139,9 @@ export class ClusterReconciler {
   }
 
   /**
-   * Returns the newest cached version of the SafekeeperCluster, provided that its settings are the same as in `object`. Otherwise returns
-   * `object`. A newer version can exist because `ClusterSummary` may write the status during a scan. The API server would refuse a status
-   * write based on the older version, and the whole scan would be repeated.
+   * Returns the newest cached version of the SafekeeperCluster, or `object` itself if the settings have changed since. `object` was read
+   * before the scan, and `ClusterSummary` may have written the status meanwhile. The API server would refuse a status write based on the
+   * outdated `object`, and the whole scan would be repeated.
    */
   private latest(object: SafekeeperCluster): SafekeeperCluster {
     const latest = this.options.clusters.get(keyOf(object));
@@ -263,8 +263,8 @@ export class ClusterReconciler {
       search = new PodSearch(source.pods, before, { namespace, client, http, addresses, clock, log });
       cluster.searchPods(search);
     }
-    // Never forget a safekeeper that `spec.replace` names. The StatefulSet keeps that safekeeper's pod, and the operator would mistake the
-    // pod for a new safekeeper.
+    // Never forget a safekeeper that `spec.replace` names as replaced. The StatefulSet keeps a pod for it. If the safekeeper were
+    // forgotten, the operator would mistake that pod for an additional, new safekeeper.
     const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id) && !cluster.spec.replace.has(id);
     const found = await search.refresh(object, cluster.podWatch.lister(client, object.status), mayForget, signal);
     if (found.kind === 'Problem') {

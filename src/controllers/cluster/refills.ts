@@ -7,15 +7,15 @@ import { type Call, SafekeeperClient } from '../../safekeeper/http-api/client.ts
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
 /**
- * The time between two readings of a refill's progress. The first reading is also delayed by this time, because in most pods `restore`
- * finishes sooner, and then no reading is needed.
+ * How often the operator asks a running `restore` how far it has got. The operator also waits this long before it first asks, because in
+ * most pods `restore` has finished by then.
  */
 const INTERVAL_MS = 5_000;
 const TIMEOUT_MS = 2_000;
 
 /**
- * A client for a running `restore`. It adds the HTTP header with which the `restore` containers of other pods identify themselves. Without
- * that header, `restore` does not list the timelines on its disk.
+ * A client for a running `restore` container. `restore` lists the timelines on its disk only for the `restore` containers of other pods,
+ * which it recognizes by an HTTP header. So this client sends that header too.
  */
 class RestoreClient extends SafekeeperClient {
   protected override toRequest(call: Call): HttpRequest {

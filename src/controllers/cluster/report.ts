@@ -18,7 +18,7 @@ export interface ClusterReporterOptions {
   readonly log: Logger;
   /** The lease of this operator; undefined when it runs without one. */
   readonly lease?: OperatorLease | undefined;
-  /** Adds to a cluster's status the fields that the protection controller owns. That controller looks after the pods with `restore`. */
+  /** Adds to a cluster's status the fields about protection, which come from the controller that manages the pods with `restore`. */
   readonly complete?: ProtectionReconciler['complete'];
   readonly outdated: NoticesOptions['outdated'];
   /**

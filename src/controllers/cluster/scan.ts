@@ -7,7 +7,10 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { scanCluster } from '../access/inventory/inventory.ts';
 import { movesOf } from '../state/replacements.ts';
 
-/** Facts about the cluster that affect the reconcile of every timeline. The states of the replicas are not included. */
+/**
+ * The cluster-wide facts that every timeline's reconcile depends on, such as the list of safekeepers. When they change, timelines have to
+ * be reconciled again, even if their replicas are unchanged.
+ */
 export interface Circumstances {
   /**
    * One string that combines the cluster's safekeepers, the replacements and drains, and the storage controller's URL. If the string

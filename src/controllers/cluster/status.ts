@@ -96,9 +96,9 @@ export function buildProblemStatus(
   const verdict = reason === 'InternalError' ? internalError(message) : needsYou(reason, message);
   const { generation } = object.metadata;
   const claims = conditions(object, verdict, undefined, undefined, wallTimeMs);
-  // Keep the known safekeepers in the status. Their pods may be gone by the time a person has solved the problem, and no search would find
-  // the safekeepers then. If the spec has changed, the safekeepers' addresses and states may be wrong. In that case store only each
-  // safekeeper's id, pod, node and number of timelines, in `internal.foundBefore`.
+  // Keep the list of safekeepers in the status while the cluster is unusable. If a pod disappears meanwhile, only this list still shows
+  // that its safekeeper exists. After a change of the spec, the addresses and states in the list may be wrong. So in that case keep only
+  // each safekeeper's id, pod, node and number of timelines, in `internal.foundBefore`.
   const safekeepers = object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined;
   const foundBefore = lastFound(object.status).map(({ id, pod, node, timelines }) => ({ id, pod, node, timelines }));
   return {
@@ -126,8 +126,8 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
-      // While a timeline lacks its quorum, write the status even if only the message has changed. The message then says whether the command
-      // `rescue` could begin.
+      // While a timeline has lost its quorum, a change of the message alone is worth a write. The message then tells people whether they
+      // can run the command `rescue` now.
       findCondition(status.conditions, 'QuorumIntact')?.status === 'False' && status.message,
       // Sort the counts by name before comparing, because the API server returns fields in a different order than they were written in.
       Object.entries(timelines ?? {})
@@ -250,8 +250,9 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );
-  // While a safekeeper is unreachable, a timeline that has not been read yet may lack its majority. Even a cluster with no known timeline
-  // is in doubt then: the unreachable safekeeper may have the last replicas of timelines that the operator has never seen.
+  // While a safekeeper is unreachable, the operator cannot confirm a majority in two cases:
+  // - Some timelines have not been read yet.
+  // - No timeline is known at all. The unreachable safekeeper may have the last replicas of timelines that the operator has never seen.
   const isUnread = !census.areAllUp && (total === 0 || redundant + degraded < total);
   if (unavailable === undefined && (isInDoubt || isUnread))
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];

@@ -26,8 +26,8 @@ const INTERVAL_MIN_MS = 1_000;
 const ROUTINE_SHARE_MAX = 1 / 100;
 const URGENT_SHARE_MAX = 1 / 20;
 /**
- * While timelines change, the cluster's status is updated at least this often, so that people see current figures. The exception is a
- * status that is very slow to build: the interval then grows, so that building takes at most the share `URGENT_SHARE_MAX` of the time.
+ * While timelines change, the cluster's status is updated at least this often, so that people see current figures. The interval is longer
+ * only if building the status is so slow that it would take more than the fraction `URGENT_SHARE_MAX` of the operator's time.
  */
 const ROUTINE_INTERVAL_MS = 10_000;
 

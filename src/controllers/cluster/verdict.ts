@@ -17,8 +17,8 @@ import { describeStuckPageserver } from './notices.ts';
 
 export interface ClusterVerdict extends Verdict {
   /**
-   * The causes of the cluster's problem. The cluster's message ends with advice for these causes. Absent if the advice is given elsewhere:
-   * in the timelines' statuses, or where the status reports a node that is down.
+   * The causes of the cluster's problem. They select the advice at the end of the cluster's message. Undefined if that message needs no
+   * advice, for example because the timelines' own statuses give it.
    */
   readonly causes?: readonly Cause[] | undefined;
 }
@@ -31,7 +31,8 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
   );
   const { undecidedCount, rescuingCount, retiredCount, counts } = census;
   const { reason } = verdict.ready;
-  // Report these problems rather than a lost quorum. While one of them lasts, the timelines' states are uncertain, and no rescue runs.
+  // The problems in this list take precedence over a lost quorum in the cluster's message. They make the timelines' states uncertain, and
+  // must be solved before a rescue can run.
   const isBasic = ['InternalError', 'SafekeeperIdConflict', 'CredentialsInvalid', 'InvalidSpec'].includes(reason);
   const retired = retiredCount === 0 ? '' : ` Not counted: ${countOf(retiredCount, 'retired timeline')}.`;
   if (isBasic || undecidedCount + rescuingCount === 0) return { ...verdict, message: verdict.message + retired };
@@ -166,10 +167,10 @@ function judgeFaults(
 }
 
 /**
- * Why the storm brake is on. Undefined if the brake is off, or if it holds up no timeline. The brake stops neither a rescue nor the pod
- * restart that replaces a seal. So the brake counts as holding up no timeline if both of these are true:
- * - At least one timeline is being healed in one of those two ways.
- * - Every other degraded timeline is deleted, or only waits for an unreachable safekeeper, such as the one that a rescue restarts.
+ * Why the storm brake is on, for the cluster's message. Undefined if the brake is off, or if it delays nothing. The brake stops only
+ * recoveries, so it delays nothing if both of these are true:
+ * - At least one timeline is being healed in another way: by a rescue, or by a pod restart that restores a sealed replica.
+ * - Every other degraded timeline is deleted, or only waits for an unreachable safekeeper, such as one that a rescue is restarting.
  */
 function holdingBrake({ brake }: ClusterRuntime, troubles: readonly Assessment[]): string | undefined {
   const passes = ({ reconciling }: Assessment) => reconciling === 'Rescuing' || reconciling === 'ReplicaSealed';
@@ -251,8 +252,8 @@ function allDisksEmpty(count: number): ClusterVerdict {
 }
 
 /**
- * The safekeepers that `spec.replace` names as replaced, but whose pod is running the container `restore`. That container never lets a
- * replaced safekeeper start, and the operator no longer expects a response from such a safekeeper.
+ * The replaced safekeepers (`spec.replace`) whose pod is trying to start again. Such a pod stays in its init container `restore`, which
+ * never lets a replaced safekeeper start.
  */
 function replacedInRestore({ spec, podSearch }: ClusterRuntime): SafekeeperId[] {
   return [...spec.replace.keys()].filter(
@@ -298,8 +299,8 @@ function describeUnreachable(
   const unidentified = (discovery?.unidentified ?? [])
     .filter(({ pod }) => !waitingPods.has(pod))
     .map(({ pod, ...trouble }) => ({ kind: 'pod', name: pod, ...trouble }));
-  // Put the problems of pods first. A pod's problem says what is wrong, whereas an unreachable safekeeper's problem only says that no pod
-  // responds.
+  // Put the pods without a known safekeeper first, because the message shows the first problem. A pod's problem names the actual cause,
+  // whereas the problem of an unreachable safekeeper only says that no pod responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;

@@ -15,8 +15,8 @@ export interface Assessment {
    */
   readonly state: 'Redundant' | 'Degraded' | 'Unread' | 'Uncounted';
   /**
-   * `ready` is the reason of the condition Ready. The next two fields are the reasons of Reconciling and Stalled, if
-   * those conditions are True.
+   * `ready`, `reconciling` and `stalled` are the reasons of the timeline's conditions `Ready`, `Reconciling` and `Stalled`. The last two
+   * fields are undefined unless their condition is True.
    */
   readonly ready: Reason;
   readonly reconciling: Reason | undefined;
@@ -24,7 +24,10 @@ export interface Assessment {
   readonly redundancy: Redundancy;
   readonly isUnavailable: boolean;
   readonly commitsWait: boolean;
-  /** Whether the timeline forbids stopping a safekeeper. That is so unless the timeline is known to have a replica to spare. */
+  /**
+   * Whether this timeline keeps safekeepers from being stopped for maintenance. True if the timeline is already short of a working replica
+   * and cannot spare another, or if its state is unknown.
+   */
   readonly holdsMaintenance: boolean;
 }
 
@@ -40,13 +43,14 @@ const UNREAD: Assessment = {
 };
 
 /**
- * Returns a function that assesses a timeline from two sources: the result of its last reconcile (its verdict), and the last scan. Because
- * of the scan, a safekeeper counts as unreachable at once, even before its timelines are read again. Equal results share one object.
+ * Returns a function that gives a timeline's current state. The function corrects the result of the timeline's last reconcile with the last
+ * scan. So a replica counts as unreachable as soon as a scan finds its safekeeper down, without waiting for the timeline's next reconcile.
+ * Timelines in the same state share one result object.
  */
 export function assessor(inventory: Inventory): (record: TimelineRecord) => Assessment {
   const current = memoized((verdict: TimelineVerdict) => assess(verdict, inventory));
-  // Assesses a timeline whose last reconcile may be out of date. If the timeline was redundant, it now counts as unread. If it was
-  // degraded, it stays degraded until it is read again.
+  // The state of a timeline whose last reconcile may be out of date. Until the timeline is read again, assume no good news: a timeline that
+  // was `Redundant` becomes `Unread` (state unknown), and a timeline that was `Degraded` stays `Degraded`.
   const voided = memoized((verdict: TimelineVerdict) => {
     const last = current(verdict);
     return last.state === 'Redundant' ? UNREAD : { ...last, holdsMaintenance: !verdict.isObsolete };

@@ -35,8 +35,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // Compute how many waiting timelines may be read just to keep their state current. Subtract the reads that were made to begin a
-    // recovery. So while recoveries start in quick succession, no other reads are made.
+    // A waiting timeline is read either to begin its recovery, or just to refresh its state. Compute how many refreshes are allowed now.
+    // Reads that begin a recovery use up the same allowance, so there are no refreshes while recoveries begin in quick succession.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

@@ -5,9 +5,9 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Limits how often the storm brake is computed, because each computation may visit all lost replicas. The more timelines lack a replica,
- * the longer a result is reused. With 1,000 such timelines, the result is reused until the `TimelineTable` has changed about 10 times
- * (1,000 divided by this constant). Every scan also causes a new computation.
+ * Computing the storm brake may visit every lost replica, so the result is cached, and for longer when the loss is large. For each
+ * `LOSSES_PER_CHANGE` timelines that lack a replica, the result outlives one change of the `TimelineTable`. With 1,000 such timelines, the
+ * brake is computed again after about 10 changes, or at the next scan.
  */
 const LOSSES_PER_CHANGE = 100;
 

@@ -177,8 +177,8 @@ export class ClusterRuntime {
   }
 
   /**
-   * Why the last read of the credentials failed; undefined if there is no problem. The earlier credentials stay in use, and may be
-   * outdated.
+   * The problem with the cluster's Secrets or ConfigMaps, if their current content is unusable. The operator meanwhile uses the last
+   * credentials that were usable.
    */
   get credentialProblem(): CredentialProblem | undefined {
     return this.outdated;
@@ -223,12 +223,12 @@ export class ClusterRuntime {
   }
 
   /**
-   * Whether a replica that its safekeeper reports as missing is sealed, and who will restore it:
-   * - `Managed`: the replica is sealed, and the operator would restart the pod to restore the replica.
-   * - `Unmanaged`: the replica is sealed, and a person has to act.
-   * - undefined: the replica is not sealed.
+   * Whether a missing replica is *sealed*, which means that `restore` could not copy it and has left a placeholder. The result is:
+   * - `Managed`: sealed, and the operator would restart the pod to restore the replica.
+   * - `Unmanaged`: sealed, and a person has to act.
+   * - undefined: not sealed.
    *
-   * `restore` can report the ids of only a limited number of sealed timelines. If a pod has more seals than that, every missing replica in
+   * The report of `restore` has room for only a limited number of timeline ids. If a pod has more seals than that, every missing replica in
    * the pod counts as sealed.
    */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
@@ -263,9 +263,9 @@ export class ClusterRuntime {
   }
 
   /**
-   * Called when a reconcile has found a lost replica. If the replica's safekeeper has restarted since the last scan, its whole disk is
-   * probably empty. A cluster with many timelines is then scanned at once, so that the grace periods of the other lost replicas begin now
-   * too.
+   * Called when a reconcile has found a lost replica. If the replica's safekeeper has restarted since the last scan, it has probably lost
+   * its whole disk. In a cluster with many timelines, the method then requests a scan at once. The scan finds the other lost replicas, so
+   * that the wait before their recovery (the grace period) begins now too.
    */
   noteLoss(id: SafekeeperId, { process }: Loss): void {
     const scanned = this.inventory.views.get(id)?.process;

@@ -23,7 +23,8 @@ export class CreationBackoff {
   }
 
   /**
-   * Call it after each scan, to allow another attempt. `areWanted` says whether any timeline still lacks its object.
+   * Call it after each scan, to allow another attempt to create a SafekeeperTimeline. `areWanted` says whether any timeline still needs
+   * such an object.
    */
   scanned(areWanted: boolean): void {
     this.isOpen = true;

@@ -3,23 +3,20 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { compareScans, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
 import type { TimelineRecord } from './record.ts';
 
-/**
- * Timelines whose verdicts a scan has shown to be out of date. A *verdict* is the result of a timeline's last
- * reconcile.
- */
+/** The timelines that must be read again, because a scan has shown that their last reconcile is out of date. */
 export interface Invalidated {
-  /** Timelines for which a safekeeper's list contradicts the last reconcile, so that a replica may be lost. */
+  /** Timelines for which the scan disagrees with the last reconcile about which safekeepers have a replica. A replica may be lost. */
   readonly contradicted: readonly TimelineRecord[];
-  /** Timelines whose last reconcile was already contradicted by an earlier scan, and that have not been read since. */
+  /** Timelines that an earlier scan already found missing on a safekeeper, and that are still waiting to be read again. */
   readonly stillContradicted: readonly TimelineRecord[];
   /** Timelines on a safekeeper that has restarted, and whose files may therefore have changed. */
   readonly restarted: readonly TimelineRecord[];
 }
 
 /**
- * Compares each timeline's last reconcile (its verdict) with the scan `now`. `records` must already contain every timeline that this scan
- * lists. In the result, `unread` has the timelines that must be read again only because one of their safekeepers has changed, for example
- * by restarting. No safekeeper's list contradicts the verdicts of those timelines.
+ * Finds the timelines that must be read again, by comparing each timeline's last reconcile with the scan `now`. `records` must already
+ * contain every timeline that this scan lists. In the result, `unread` has the timelines that show no sign of a loss, but are on a
+ * safekeeper that has changed, for example by restarting.
  */
 export function findInvalidated(
   records: ReadonlyMap<string, TimelineRecord>,
@@ -29,16 +26,16 @@ export function findInvalidated(
   const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
   const isSame = ({ id, state, timelines }: SafekeeperView) =>
     before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
-  // If no safekeeper's list of timelines has changed, skip the timelines that have not been read since the previous scan began. That scan
-  // has already compared them with the same lists.
+  // Avoid repeating the previous scan's comparisons. If every safekeeper lists the same timelines as in that scan, compare only the
+  // timelines that were reconciled since that scan began.
   const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
   const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
   const contradicted = new Set(newlyListed(records, reachable, isOlder));
   const { changed, restarted } = compareScans(before, now);
   const unread: TimelineRecord[] = [];
   const stillContradicted: TimelineRecord[] = [];
-  // Look for missing timelines only in safekeepers' lists that have fewer entries than `records`. Every listed timeline is in `records`, so
-  // a list of the same size lacks no timeline.
+  // A safekeeper can lack a timeline only if it lists fewer timelines than the operator knows (`records`), because `records` includes every
+  // listed timeline. So search only these shorter lists.
   const incomplete = reachable.filter(({ timelines }) => timelines?.size !== records.size);
   for (const record of records.values()) {
     const isUnlisted = (id: SafekeeperId) =>

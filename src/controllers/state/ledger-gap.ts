@@ -3,15 +3,15 @@ import type { LedgerEntry } from '../../api/ledger.ts';
 import { unpackPositions } from '../../api/packed-positions.ts';
 
 /**
- * A *gap* is a time in which an operator ran without keeping the ledger (the ConfigMaps with all baselines) up to date. That operator was a
- * release before 0.3.0, or could not write the ledger. After a gap, the ledger still has the timelines that were deleted during the gap.
- * Safekeepers forget deletions, so those timelines would look lost.
+ * Handles a *gap*: a time in which the operator ran but did not update the ledger (the ConfigMaps with the timelines' WAL positions). That
+ * happens with a release before 0.3.0, or when writes to the ledger fail. Timelines that were deleted during a gap stay in the ledger. No
+ * safekeeper has them, so they would look lost.
  *
- * The ledger's age does not show a gap, because the ledger of an idle cluster is never written. The cluster's status shows a gap instead:
- * an operator that keeps the ledger up to date sets `records.keepsLedger`.
+ * A gap is detected from the cluster's status: an operator that updates the ledger sets `records.keepsLedger` there. The ledger's age would
+ * not show a gap, because the ledger of an idle cluster is never written.
  *
- * After a gap, the WAL positions in the ledger are still trusted. But a second source has to confirm that a timeline *exists*. Until then
- * the timeline's entry is *unconfirmed*: the entry stays in the ledger, but is not added to the `TimelineTable`.
+ * After a gap, the WAL positions in the ledger are still trusted, but being in the ledger no longer proves that a timeline *exists*. Until
+ * something else proves that, such as a safekeeper's list, the timeline is kept in `unconfirmed`, not in the `TimelineTable`.
  */
 export class LedgerGap {
   /** The entries of an outdated ledger whose timelines may have been deleted since, by `tenant/timeline`. */
@@ -40,17 +40,17 @@ export class LedgerGap {
   }
 
   /**
-   * Whether the ledger is up to date after all, because one of its baselines is at least as recent as the cluster's status. The ledger may
-   * then have new timelines that the status has not counted yet.
+   * Whether the ledger has turned out to be up to date, although the cluster's status did not say so. The proof is a ledger entry that is
+   * at least as recent as the status. The ledger may then rightly have more timelines than the status has counted.
    */
   get isDisproved(): boolean {
     return this.lastReadAtMs >= this.countedAtMs;
   }
 
   /**
-   * Call it with every entry of an outdated ledger. Returns true if the entry's timeline may have been deleted. The entry is then kept in
-   * `unconfirmed`, and must not be added to the `TimelineTable` yet. `isNamed` means that a status also names the timeline, which confirms
-   * that the timeline exists.
+   * Call it with every entry of an outdated ledger. Returns true if the entry's timeline may have been deleted since the entry was written.
+   * Such an entry goes to `unconfirmed`, and the caller must not add it to the `TimelineTable` yet. `isNamed` means that the timeline is
+   * known to exist, because the cluster's status or a SafekeeperTimeline mentions it too.
    */
   withhold(key: string, entry: LedgerEntry, isNamed: boolean): boolean {
     if (this.isDisproved) return false;
@@ -64,6 +64,6 @@ export class LedgerGap {
 
 /** Whether the operator that wrote this status kept the ledger up to date. */
 export function wasLedgerKept({ records, protection }: SafekeeperClusterStatus): boolean {
-  // Release 0.3.0 had no field `keepsLedger`. That release set `areAllStored` instead, but only in a protected cluster.
+  // Release 0.3.0 had no field `keepsLedger`. In a protected cluster, that release showed an up-to-date ledger by setting `areAllStored`.
   return records?.keepsLedger === true || protection?.timelines?.areAllStored === true;
 }

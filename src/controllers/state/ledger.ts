@@ -19,10 +19,7 @@ import type { TimelineTable } from './table.ts';
 /** Reads and writes the pages (ConfigMaps) of one cluster's ledger. */
 export interface PageStore {
   readonly namespace: string;
-  /**
-   * Whether another cluster also had data in the ConfigMap that holds this cluster's recent ledger changes (the *journal*), when that
-   * ConfigMap was last read or written.
-   */
+  /** Whether the ledger's ConfigMap for recent changes (the *journal*) also holds another cluster's data, as of its last read or write. */
   readonly isJournalShared: boolean;
   read(page: number, signal: AbortSignal): Promise<Buffer | undefined>;
   write(page: number, bytes: Buffer, signal: AbortSignal): Promise<void>;
@@ -34,16 +31,19 @@ export interface PageStore {
  */
 export const JOURNAL_ENTRIES_MAX = 4_000;
 /**
- * The *journal* is the ledger's ConfigMap for recent changes. Up to this many unchanged entries may stay there. They take under 10 KiB, so
- * moving them to a long-term ConfigMap is not worth the write.
+ * Entries that have stopped changing are normally moved from the ledger's ConfigMap for recent changes (the *journal*) to a long-term
+ * ConfigMap. They are not moved while the journal has at most this many of them. So few entries take under 10 KiB, which is not worth an
+ * extra write.
  */
 export const SMALL_JOURNAL_ENTRIES = 50;
 
 /**
- * Keeps a cluster's ledger, the stored copy of its `TimelineTable`, up to date. The ledger consists of *pages*, each in
- * a ConfigMap: one *journal* with recent changes, and several *shards*, among which the timelines are divided. Every
- * change goes to the journal, which is always written whole. A *fold* writes one shard, and takes that shard's
- * timelines out of the journal.
+ * Stores what the operator knows about a cluster's timelines (the `TimelineTable`) in ConfigMaps, which together are the *ledger*. There
+ * are two kinds of ConfigMap:
+ * - One *journal* has the recent changes. Every change is written there.
+ * - Several long-term *shards* have the other entries. Each timeline belongs to one shard.
+ *
+ * The code calls each ConfigMap a *page*, and calls moving entries from the journal to their shard a *fold*.
  */
 export class Ledger {
   private readonly table: TimelineTable;
@@ -57,8 +57,9 @@ export class Ledger {
   /** A digest of this cluster's data in each of the ledger's ConfigMaps, as it was last read or written. */
   private readonly digests = new Map<number, string>();
   /**
-   * The ConfigMap for recent changes is always written whole, so each write repeats its unchanged entries. This map counts those repeats,
-   * by the long-term ConfigMap (*shard*) in which each entry belongs. The counts decide when `compact` moves the entries to their shard.
+   * Measures wasted writing. The ledger's ConfigMap for recent changes is always written whole, including entries that have not changed.
+   * For each long-term ConfigMap, this map counts how often entries that belong there were rewritten unchanged. When a count is high
+   * enough, `compact` moves those entries to their long-term ConfigMap.
    */
   private readonly repeats = new Map<number, number>();
   /** The timelines whose changes the last save has stored. */
@@ -101,8 +102,9 @@ export class Ledger {
   }
 
   /**
-   * Stores the changes of the `TimelineTable` in the ledger. The ConfigMap for recent changes (the *journal*) is written last, so an
-   * interruption loses nothing that was stored. Returns how many other ConfigMaps it had to write to make room in the journal.
+   * Writes the changed timelines to the ledger's ConfigMap for recent changes (the *journal*). If the journal is too full, entries are
+   * first copied to the long-term ConfigMaps. The journal is written last, so an interruption loses no stored entry. Returns the number of
+   * long-term ConfigMaps written.
    */
   async save(signal: AbortSignal): Promise<number> {
     this.lastChanged = this.table.takeUnsaved();
@@ -126,9 +128,9 @@ export class Ledger {
    * Moves entries from the ledger's ConfigMap for recent changes (the *journal*) to the long-term ConfigMaps (the *shards*). Call it after
    * each `save`. Returns the number of shards written. A failure loses no entry.
    *
-   * The journal is always written whole, so each write repeats its unchanged entries. These repeats are counted for each shard. A shard is
-   * written once its repeats reach the number of entries in an average shard. So writing the shards at most doubles the amount of data that
-   * is written.
+   * Each write of the journal also rewrites its unchanged entries. A shard is written once that waste equals the cost of writing the shard.
+   * Example: an average shard has 1,000 entries, and the journal has 100 unchanged entries of one shard. That shard is written after 10
+   * saves. So writing the shards at most doubles the amount of data that is written.
    */
   async compact(signal: AbortSignal): Promise<number> {
     const unchanged = [...this.journal].filter((key) => !this.lastChanged.has(key));
@@ -165,7 +167,8 @@ export class Ledger {
   }
 
   private async fold(shard: number, all: ReadonlyMap<number, string[]>, signal: AbortSignal): Promise<void> {
-    // Reset this ConfigMap's count in `repeats` first. If the write fails, the ConfigMap is then not due for another write at once.
+    // Reset the counter that triggers a write of this ConfigMap before writing, not afterwards. Otherwise a write that keeps failing would
+    // be retried after every save.
     this.repeats.delete(shard);
     await this.write(shard, all.get(shard) ?? [], [], signal);
     for (const key of this.journal) if (shardOf(key) === shard) this.journal.delete(key);

@@ -12,20 +12,21 @@ export interface Loss {
   readonly sinceMs: number;
   readonly since: string;
   /**
-   * The start time of the safekeeper's process that reports the loss. As long as that same process runs, the operator knows that this is
-   * still the same loss: the replica cannot have been restored and lost again unnoticed.
+   * The start time of the safekeeper process that has reported the replica as missing. If this time is unchanged at a later read, the
+   * safekeeper has not restarted. So the replica cannot have been restored and lost a second time between the two reads.
    */
   readonly process: ProcessStart | undefined;
-  /** Monotonic time in ms since when `process` has reported the loss. */
+  /** Monotonic time in ms at which the safekeeper's current process first reported the replica as missing. */
   readonly reportedSinceMs: number;
   /**
-   * Set if the safekeeper has refused a pull because its disk already has a directory for the timeline. The safekeeper cannot load the
-   * replica in that directory. The value is the monotonic time of the next attempt.
+   * When to try copying the replica again (monotonic time in ms), after a copy was refused because the timeline's directory already exists.
+   * That refusal means that the safekeeper has files of the timeline on its disk, but cannot load them.
    */
   readonly unloadableUntilMs?: number | undefined;
   /**
-   * Set if a rescue could not create a new replica because the timeline's directory already exists. The directory is probably a seal that
-   * the operator has not been told about. Only `restore` reports seals, and the pod may have started without `restore`.
+   * Set if a rescue could not create a new replica because the timeline's directory already exists. The directory probably holds a seal,
+   * the placeholder that `restore` leaves for a timeline that it could not copy. The operator learns of seals only from the report of
+   * `restore`, and a pod that has started without `restore` has no such report.
    */
   readonly hasUnreportedSeal?: true;
 }
@@ -39,8 +40,8 @@ export const NO_LOSSES: Losses = new Map();
  */
 export const UNLOADABLE_RETRY_MS = 60 * 60_000;
 /**
- * The delay before the next pull, after a pull has failed because of a seal. The delay is short, because a person may remove the seal, and
- * the operator notices the removal only by pulling again.
+ * The delay before the next attempt to copy a timeline, after a seal (a placeholder left by `restore`) has blocked the copy. The delay is
+ * short, because a person may remove the seal, and the operator notices the removal only by trying again.
  */
 const SEAL_RETRY_MS = 45_000;
 
@@ -55,8 +56,9 @@ const CLOCK_STEP_MS = 5_000;
 type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
 
 /**
- * Updates the entry of a lost replica after its safekeeper has reported the loss again. `process` identifies the safekeeper's process. If
- * the safekeeper may have restarted since its last report, the entry is reset, and keeps only the time at which the loss began.
+ * Returns the `Loss` for a replica that its safekeeper has just reported as missing. `known` is the earlier `Loss`, if any, and `process`
+ * is the start time of the safekeeper's process. If that process is still the same, the result is `known`. Otherwise the safekeeper may
+ * have restarted, and only the time at which the loss began is kept.
  */
 export function reportedLoss(known: Loss | undefined, process: ProcessStart | undefined, clock: Now): Loss {
   if (known !== undefined && process !== undefined && known.process === process) return known;
@@ -70,8 +72,8 @@ export function reportedLoss(known: Loss | undefined, process: ProcessStart | un
 }
 
 /**
- * Corrects the loss's timestamp after the wall clock was adjusted. The next operator process uses these timestamps to
- * tell which losses happened together.
+ * Recomputes the wall-clock time at which a replica was lost, if the system clock has been adjusted since. The time must stay right,
+ * because a restarted operator compares these times to tell which replicas were lost together.
  */
 export function withCorrectedDate(loss: Loss, clock: Now): Loss {
   const wallMs = clock.wallTimeMs() - (clock.monotonicMs() - loss.sinceMs);

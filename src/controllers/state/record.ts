@@ -96,8 +96,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Monotonic time in ms at which the operator noted that the timeline's WAL after `branches.cutLsn` was given up, for example in a rescue.
-   * Negative infinity if the note was made by an earlier operator process.
+   * When this operator process learned that the end of the timeline's WAL was given up, for example in a rescue (monotonic time in ms).
+   * `branches.cutLsn` is the LSN at which the WAL was cut off. Negative infinity if an earlier operator process stored that LSN.
    */
   get cutAtMs(): number {
     return this.lastCutAtMs ?? Number.NEGATIVE_INFINITY;
@@ -135,8 +135,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Whether a safekeeper is known to have had the timeline, even one that was replaced since. A SafekeeperTimeline
-   * alone does not prove that, because it may have a mistyped id.
+   * Whether the timeline has really existed, that is, whether some safekeeper is known to have had it. A SafekeeperTimeline object alone
+   * does not prove that, because a person may have mistyped the timeline's id.
    */
   get wasSeen(): boolean {
     const { holders, membersWhenWhole, deletedOn } = this.currentMemberFacts;
@@ -172,9 +172,9 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Merges the ledger's entry into the facts that came from a status. The members are taken from the status if it has them, because a
-   * status is written sooner after a change than the ledger. The WAL positions of both sources are merged, because those in a status may be
-   * an hour old.
+   * At the operator's start, adds the timeline's entry in the ledger to what was already read from a Kubernetes status.
+   * - Members: the status wins if it has them, because a change reaches the status sooner than the ledger.
+   * - WAL positions: the two are merged, because the positions in a status may be an hour old.
    */
   inherit({ memberFacts, packed }: LedgerEntry): void {
     if (this.currentMemberFacts === NO_MEMBER_FACTS) this.currentMemberFacts = shared(memberFacts);
@@ -202,8 +202,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Replaces the timeline's baseline by the baseline that a rescue has chosen. The operator also forgets the replicas' WAL positions, and
-   * which replicas were hollow.
+   * Makes the WAL history that a rescue has chosen the timeline's new stored history (its *baseline*). The operator forgets what referred
+   * to the old history: the replicas' WAL positions, and which replicas lacked WAL (were *hollow*).
    */
   beginAnew(baseline: Baseline): void {
     this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: { baseline, replicas: new Map() } });
@@ -227,15 +227,17 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Accepts the timeline's current state as normal, because a person has deleted its SafekeeperTimeline. If a majority of the members still
-   * has a replica, the operator forgets that any safekeeper has reported the timeline as deleted. The list of members is kept.
+   * Called when a person has deleted the timeline's SafekeeperTimeline, which tells the operator to accept the timeline's current state. If
+   * a majority of the members still has a replica, the timeline counts as alive again, even if a safekeeper has reported it as deleted. The
+   * operator keeps its list of the timeline's members.
    */
   accept(): void {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // If the quorum is lost and some replicas are marked as hollow, clear those marks and the stored WAL positions. If the quorum is
-    // intact, keep the marks, so that the operator repairs the hollow replicas.
+    // A hollow replica lacks WAL that it once had. If the timeline has lost its quorum, the person has accepted the loss of that WAL. So
+    // forget which replicas are hollow, and how far the WAL once reached. If the quorum is intact, forget nothing, so that the hollow
+    // replicas are still repaired.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
       this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });

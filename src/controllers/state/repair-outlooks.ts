@@ -7,16 +7,16 @@ import { semanticEqual } from '../../base/semantic-equal.ts';
 const UNREAD: Blocker = { reason: 'SiteUnread', message: 'the operator has not read the pods', isPassing: true };
 
 /**
- * What the protection controller will do about each safekeeper's bad replicas (its *outlook*). A timeline's reconcile reads this, so that
- * its status asks a person to act only if the operator will not repair the replica by itself.
+ * For each safekeeper, whether the operator will restart its pod to repair bad replicas, and what stands in the way. A timeline's status
+ * uses this to ask a person for help only if the operator will not repair the replica by itself.
  */
 export class RepairOutlooks {
   private outlooks: ReadonlyMap<number, RepairOutlook> = new Map();
   private refusalOfAll: Blocker | undefined = UNREAD;
 
   /**
-   * What will happen to the safekeeper's bad replicas. If the safekeeper has no pod, the result lists no obstacles to a repair, because
-   * none are known yet.
+   * Whether the operator will restart this safekeeper's pod to repair bad replicas, and what stands in the way. For a safekeeper without a
+   * pod, no obstacle is known yet, so the result lists none.
    */
   of(id: SafekeeperId): RepairOutlook {
     return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
@@ -36,8 +36,8 @@ export class RepairOutlooks {
   }
 
   /**
-   * Undefined unless the repair of this safekeeper is deadlocked. In a deadlock, the safekeeper's pod may not be restarted because another
-   * timeline depends on the safekeeper, and that other timeline cannot be healed first.
+   * Returns a `Deadlock` if this safekeeper's pod needs a restart to repair one timeline, but may not be restarted because of a second
+   * timeline. The second timeline cannot do without the safekeeper, and cannot be healed first.
    */
   deadlockOf(id: SafekeeperId): Deadlock | undefined {
     return isHeld(this.of(id)) ? { refusalOfAll: this.refusalOfAll } : undefined;

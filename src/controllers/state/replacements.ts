@@ -12,8 +12,8 @@ export function isGoneForGood({ replace }: Pick<ClusterSpec, 'replace'>, { id, s
 }
 
 /**
- * For each safekeeper in `spec.replace` or `spec.drain`, the safekeeper to which its timelines migrate. This applies to timelines with a
- * membership configuration. If the target of a drain is itself replaced, the timelines go to the target's successor.
+ * Maps each safekeeper in `spec.replace` or `spec.drain` to the safekeeper that takes over its timelines. This applies to timelines with a
+ * membership configuration. Example: if safekeeper 1 is drained to 4, and 4 is replaced by 5, the timelines of 1 go to 5.
  */
 export function movesOf({ replace, drain }: Pick<ClusterSpec, 'replace' | 'drain'>): Replacements {
   if (drain.size === 0) return replace;

@@ -14,8 +14,8 @@ export interface ScheduleOptions {
   readonly table: Pick<TimelineTable, 'values' | 'size' | 'inventory'>;
   readonly verifyIntervalMs: () => number;
   /**
-   * Whether recoveries are running or queued. The periodic checks of WAL files pause meanwhile, because each recovery makes its own checks
-   * of the disks that it uses.
+   * Whether recoveries are running or queued. While they are, the periodic checks of WAL files pause. A recovery itself checks the disks
+   * that it uses.
    */
   readonly areRecoveriesBusy: () => boolean;
   readonly isMassLoss: () => boolean;
@@ -36,8 +36,8 @@ export interface ScheduleOptions {
 /** Tells one running reconcile what it should check. Dispose it when the reconcile has ended, so that the next check can begin. */
 export interface Check extends Disposable {
   /**
-   * Set if this reconcile should also check the timeline's WAL files. The value counts the passes over all timelines, and each pass reads
-   * other segments of a long timeline.
+   * Set if this reconcile should also check the timeline's WAL files. One check reads only some segments of a long timeline, and this
+   * number selects them. The number grows by one each time that all timelines have been checked.
    */
   readonly fileRound: number | undefined;
 }
@@ -48,19 +48,19 @@ export interface Check extends Disposable {
  */
 const CHECKS_MAX = 64;
 /**
- * While a mass loss is being healed, at most this many checks are queued or running at once. The next check starts as soon as one ends, so
- * the checks still make progress while slow copies are running.
+ * While very many timelines are being recovered at once, at most this many periodic checks are queued or running. The next check starts as
+ * soon as one ends, so the checks never stop altogether, even during slow copies.
  */
 const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
 /**
- * A *round* reads every timeline once. Its duration in ms is this number times the number of timelines. With 10,000 timelines a round takes
- * an hour, which is the default of `verifyInterval`.
+ * The periodic checks get this many ms for each timeline in the cluster. So with 10,000 timelines, each timeline is read once an hour,
+ * which is the default of `verifyInterval`.
  */
 const INTERVAL_MS_EACH = 360;
 /**
- * Each safekeeper is asked for a summary of its replicas ({@link screen}) this many times in each *round*, the time in which every timeline
- * is read once. If a round takes an hour, the summaries are read every five minutes.
+ * How many times each safekeeper is asked for a summary of its replicas ({@link screen}) in the time that it takes to read all timelines
+ * once. If reading all timelines takes an hour, the summaries are read every five minutes.
  */
 const SCREENS_PER_ROUND = 12;
 /**
@@ -72,9 +72,9 @@ export const FILE_INTERVALS = 6;
 const FILE_SHARE_MAX = 1 / 20;
 const FILE_BURST_MS = 5_000;
 /**
- * The periodic check of WAL files works in numbered passes. A pass reads only some segments of a long timeline, chosen by the pass's
- * number. The numbering starts at a random value below this limit. The limit must exceed the number of passes needed to cover the longest
- * timeline. Otherwise some segments could never be chosen in the first pass.
+ * The checks of WAL files run in numbered passes, and a pass's number selects which segments of a long timeline are read. The first pass
+ * gets a random number below this limit. The limit must be large enough that every segment, even of the longest timeline, has a chance of
+ * being read in the first pass.
  */
 const FIRST_ROUND_MAX = 10_000;
 const SETTLING_MS_MAX = 5_000;
@@ -213,7 +213,10 @@ export class CheckSchedule {
 
 /** Hands out all timelines of a cluster one after another, again and again. Timelines passed to `prioritize` come first. */
 class Round {
-  /** Counts the passes over all timelines. It may start with a fraction: with 0.5, the first pass skips half of the timelines. */
+  /**
+   * The number of the current pass over all timelines. A fraction in the initial value says where the first pass begins: with 7.5, it
+   * begins in the middle of the list of timelines.
+   */
   private rounds: number;
   private readonly table: ScheduleOptions['table'];
   private readonly first = new Map<string, TimelineRecord>();
@@ -235,7 +238,8 @@ class Round {
   }
 
   /**
-   * Lets `take` hand out more timelines. `part` says how many more, as a fraction of all timelines. The allowance never exceeds one round.
+   * Makes more timelines due, so that `take` returns them. `part` is a fraction of all timelines: 0.01 makes 10 of 1,000 timelines due. The
+   * number of due timelines never exceeds the number of timelines.
    */
   advance(part: number): void {
     this.dueCount = Math.min(this.table.size, this.dueCount + part * this.table.size);
@@ -312,8 +316,8 @@ export async function screen(
 }
 
 /**
- * Whether to check this replica against its entry in the safekeeper's summary. Only intact replicas of healthy timelines are checked that
- * way, because other timelines are read soon anyway.
+ * Whether to look for problems in what the safekeeper's summary of all its replicas says about this replica. That is done only for an
+ * intact replica of a healthy timeline. Other timelines are read in full soon anyway.
  */
 function needsScreening({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
   return !isStale && verdict?.needsAttention === false && verdict.witnesses.includes(id);

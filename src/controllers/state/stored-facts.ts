@@ -60,10 +60,9 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
 }
 
 /**
- * The value of `status.internal.isConfigured`, which tells a restarted operator that the timeline has a membership configuration. Normally
- * the generation in the baseline shows that. So the field is set only while the baseline has no generation, that is, until the operator has
- * seen the timeline on all its members. The generations in `status.replicas` are not enough meanwhile, because a lost replica's entry has
- * no generation.
+ * The value of `status.internal.isConfigured`, which tells a restarted operator that the timeline has a membership configuration. The field
+ * is set only while `status.baseline` has no membership generation, which would show the same. That is the case until the operator has seen
+ * the timeline on all its members. `status.replicas` cannot replace this field, because the entry of a lost replica has no generation.
  */
 export function configuredEntry({ memberFacts, positions: { baseline } }: Facts): true | undefined {
   return (memberFacts.isConfigured && (baseline?.generation ?? INVALID_GENERATION) === INVALID_GENERATION) || undefined;
@@ -127,14 +126,15 @@ function parsePosition(entry: ReplicaEntry): KnownPosition {
 }
 
 /**
- * When the WAL positions in a timeline's status are this old, the status is written again with current positions. A large cluster allows a
- * greater age. The positions in the ledger are always more recent than those in a status.
+ * If only the WAL has grown, a timeline's status is not written again until the WAL positions in it are this old. A large cluster waits
+ * longer. The ledger has more recent positions.
  */
 export const POSITIONS_AGE_MS_MAX = 60 * 60_000;
 
 /**
- * Completes the facts from a SafekeeperTimeline's status with the deletions and bad replicas that are stored in the cluster's status. The
- * cluster's status knows more if the API server has refused the latest writes to the SafekeeperTimeline.
+ * Merges two stored copies of a timeline's facts. `facts` comes from the status of its SafekeeperTimeline. The second argument comes from
+ * the cluster's status, and adds the deletions and bad replicas that `facts` lacks. `facts` can lack them if the API server has refused the
+ * latest writes to the SafekeeperTimeline.
  */
 export function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
   const stored = facts.memberFacts;
@@ -148,8 +148,8 @@ export function withWarnings(facts: Facts, { memberFacts: other, positions }: Fa
       damaged: both('damaged'),
       hadOutdatedVoters: stored.hadOutdatedVoters || other.hadOutdatedVoters,
     },
-    // If the cluster's status names hollow replicas, take the WAL positions from the cluster's status alone. Those positions show which WAL
-    // the hollow replicas lack.
+    // If the cluster's status says that replicas are hollow (lack WAL that they once had), use only the WAL positions from the cluster's
+    // status. They record how far those replicas' WAL once reached.
     positions:
       other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
     losses: facts.losses,

@@ -28,18 +28,17 @@ import { parseBaseline } from './stored-facts.ts';
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
 /**
- * A restarted operator can work out the members of some healthy timelines by itself, so storing those timelines is optional. The cluster's
- * status stores at most this many of them.
+ * The cluster's status stores at most this many timelines whose members a restarted operator could also work out by itself. An example is a
+ * healthy timeline that is on all three safekeepers of a cluster of three.
  */
 const DERIVABLE_COUNT_MAX = 1_000;
 
 /**
- * Stores the facts of timelines that have no SafekeeperTimeline, in the field `status.records` of their cluster. The ledger has these facts
- * too, but is written with a delay. The cluster's status is written at once, but has room for only some of the facts.
+ * Stores what the operator knows about timelines without a SafekeeperTimeline, in the cluster's `status.records`. The ledger stores the
+ * same, but with a delay. The status is written at once, but has less room.
  *
- * To save space, most timelines are stored only under a hash of `tenant/timeline`. After a restart, the operator does not know which
- * timeline a hash belongs to. So whenever the `TimelineTable` gets a new timeline, the table looks for an entry with that timeline's hash,
- * and takes it over (it *claims* the entry).
+ * To save room, most entries have only a hash of `tenant/timeline`, not the name. A restarted operator cannot turn a hash back into a name.
+ * Instead, each time it finds a timeline, it hashes the name and looks for a matching entry. The code calls that *claiming* the entry.
  */
 export class StoredRecords {
   /** The timelines that the previous operator process stored by name, as `tenant/timeline`. */
@@ -94,7 +93,10 @@ export class StoredRecords {
     return { ...grouped, ...(positions === undefined ? {} : { positions }) };
   }
 
-  /** Drops the stored entries whose hash has matched no timeline's name. Call it when every safekeeper has sent its list. */
+  /**
+   * Drops the entries from the cluster's status for which no timeline was found. Call it when every safekeeper has sent its list of
+   * timelines.
+   */
   dropUnclaimed(): void {
     this.unclaimed.clear();
     this.holders = [];

@@ -110,14 +110,17 @@ export class TimelineTable {
     return this.lastCounts;
   }
 
-  /** The number of timelines that disappeared from all safekeepers while no operator ran, and whose names were not stored. */
+  /**
+   * The number of timelines that disappeared from all safekeepers while no operator ran. Counts only those whose ids the operator does not
+   * know.
+   */
   get unnamedCount(): number {
     return this.emptied.count;
   }
 
   /**
-   * A lower bound on the number of timelines that exist but are not in the table yet, because no safekeeper has sent its list of timelines
-   * to this operator process. Zero as soon as one safekeeper has sent its list.
+   * Right after the operator has started: at least this many timelines exist but are not in the table yet. The number comes from the counts
+   * that the previous operator process stored. It is zero as soon as one safekeeper has sent its list of timelines.
    */
   get unseenCount(): number {
     const views = [...this.lastScan.views.values()];
@@ -195,10 +198,11 @@ export class TimelineTable {
   }
 
   /**
-   * Decides whether to add the timelines that appear only in an outdated ledger (see ledger-gap.ts). Normally they are added to the table,
-   * so that the operator reports them as lost. None is added if `isSurplus` finds more timelines in the ledger than the previous operator
-   * process counted, because some of them must have been deleted. `isSurplus` is ignored if the ledger has proved to be up to date after
-   * all.
+   * Handles the timelines that appear only in an outdated ledger. Each of them was either lost or deleted (see ledger-gap.ts). Normally
+   * they are all added to the table, so that the operator reports them as lost.
+   *
+   * None is added if `isSurplus` returns true. That means that the ledger has more timelines than the previous operator process counted, so
+   * some must have been deleted. `isSurplus` is not asked if the ledger has turned out to be up to date.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -209,8 +213,8 @@ export class TimelineTable {
   }
 
   /**
-   * Drops the entries of an outdated ledger whose timelines were found nowhere else. Those timelines count as deleted during the time in
-   * which no operator updated the ledger. Call it when every safekeeper has sent its list.
+   * Forgets the timelines that appear only in an outdated ledger. They are assumed to have been deleted after the ledger's last update.
+   * Call it when every safekeeper has sent its list of timelines.
    */
   private closeGap(): void {
     if (this.gap === undefined) return;
@@ -263,25 +267,27 @@ export class TimelineTable {
   }
 
   /**
-   * Handles the deletion of the timeline's SafekeeperTimeline. If no safekeeper has a replica, the operator forgets the timeline.
+   * Handles the deletion of the timeline's SafekeeperTimeline, by which a person accepts the timeline's state. If no safekeeper has a
+   * replica, the operator forgets the timeline.
    *
-   * Nothing is forgotten while the pageserver has corrupt data. A person can accept that commits are lost, but that does not make the data
-   * sound, and the operator could not find the corruption a second time.
+   * The exception is a timeline whose data on the pageserver is corrupt, because the pageserver has mixed two WAL histories. The operator
+   * keeps all it knows about such a timeline, because it could not detect the corruption a second time.
    */
   accept(record: TimelineRecord): void {
     record.showBy(undefined);
     if (record.verdict?.hasJoinedData === true) return;
     record.accept();
     const { verdict } = record;
-    // Do not forget a timeline that has lost WAL on which its branches may depend. A compute could create the timeline again, and write new
-    // WAL past the branch points. After that, only the operator's stored facts would show that the branches' WAL was lost.
+    // Do not forget a timeline whose branches may depend on WAL that the timeline has lost. Example: a branch begins at 0/400, but the WAL
+    // after 0/300 is lost. If a compute creates the timeline again and writes past 0/400, only the operator's memory still shows that the
+    // branch depends on lost WAL.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
     if (verdict?.having.length !== 0) return;
     const possible = [...verdict.unanswered.filter(hasNoList), ...this.listers(record).map(({ id }) => id)];
-    // Forget the timeline only if all safekeepers are known to have no replica. Ignore a replaced member from which the timeline has moved
-    // away, because that safekeeper may never respond again.
+    // `possible` has the safekeepers that may still have a replica. Forget the timeline only if there are none. A safekeeper that was
+    // replaced does not count once the timeline has moved to its successor, because the replaced safekeeper may never respond again.
     const { replaced, hasMoved } = record.memberFacts;
     if (possible.every((id) => hasMoved && replaced.includes(id))) this.remove(record);
   }
@@ -302,9 +308,9 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // An outdated ledger may still list deleted timelines. But if the ledger lists no more timelines than the previous operator process
-    // counted, none was deleted. Compare the two numbers before this scan adds timelines to the table, because newly created timelines
-    // would distort the comparison.
+    // An outdated ledger may still list deleted timelines. To find out, count: if the previous operator process knew 100 timelines, and the
+    // ledger brings the total to 103, some were deleted. Count before this scan adds timelines to the table, because newly created
+    // timelines would raise the total too.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
     // The safekeepers that once had timelines, and are no longer in the cluster. If this scan lists a timeline whose members are unknown,
@@ -347,7 +353,10 @@ export class TimelineTable {
     return invalidated;
   }
 
-  /** The lost replicas that the storm brake counts. A replica counts if it once existed, and if its timeline can still be restored. */
+  /**
+   * The lost replicas that count when the operator decides whether so much has failed that recoveries must stop (the storm brake). A
+   * replica counts only if it once existed, and if its timeline can still be restored.
+   */
   *lostReplicas(): Generator<LostReplica> {
     for (const record of this.withLosses) {
       const { losses, memberFacts, name } = record;
@@ -379,8 +388,8 @@ export class TimelineTable {
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
-      // A replica that is about to be replaced does not count as intact here, even if the replica has no fault. For example, a rescue
-      // replaces a faultless replica if remote storage has more WAL than the replica.
+      // The safekeeper is not verified while one of its replicas is waiting to be replaced, even if that replica is intact. For example, a
+      // rescue replaces an intact replica if remote storage has more WAL than the replica.
       if (verdict.repair === id) return false;
     }
     return true;

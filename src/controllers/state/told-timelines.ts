@@ -8,16 +8,16 @@ import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * The timelines to list in the roster, the pod annotation that instructs `restore`. In a large cluster not all timelines fit, and `restore`
- * finds the rest in the ledger. The ledger can be a minute older than the roster, so the roster then lists the urgent timelines, in this
- * order:
+ * The timelines to list in the pod annotation that instructs `restore` (the *roster*). In a large cluster not all timelines fit, so
+ * `restore` reads the ledger too. The ledger can be a minute out of date, so the annotation then has the timelines for which a minute
+ * matters, in this order:
  * - timelines for which a person has accepted a loss of commits,
  * - timelines that a pod restart will repair,
  * - other timelines that lack a replica,
  * - deleted timelines.
  *
- * `kept` is this function's previous result. A timeline's WAL positions from `kept` are reused for up to an hour, if its WAL has only grown
- * since. Otherwise every commit would cause a write to the cluster's status and to all pods.
+ * `kept` is this function's previous result. If a timeline's WAL has only grown since, its old WAL positions from `kept` are repeated for
+ * up to an hour. With current positions, every commit would cause a write to the cluster's status and to all pods.
  */
 export function toldTimelines(
   table: TimelineTable,
@@ -54,7 +54,8 @@ function lineOf({ baseline, replicas }: Positions, kept: string | undefined): st
   const isKept =
     earlier !== undefined &&
     [...earlier.replicas].every(([id, { commitLsn = 0n }]) => commitLsn <= (commits.get(id)?.commitLsn ?? 0n)) &&
-    // A timeline may have no baseline, for example if its members are unknown. Then compare only the replicas' positions.
+    // Without a baseline (the stored summary of the timeline's WAL history), compare only the replicas' positions. A timeline has no
+    // baseline if, for example, its members are unknown.
     (earlier.baseline === undefined || baseline === undefined
       ? earlier.baseline === baseline && earlier.replicas.size === commits.size
       : hasOnlyGrownLately(earlier.baseline, baseline));

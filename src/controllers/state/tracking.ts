@@ -24,14 +24,14 @@ export interface FailedRecovery extends FailedAttempts {
 
 /** What a rescue has found out about the membership configuration that its new replicas must get. */
 export interface MembershipAnswer extends Pick<RescueInput, 'membership' | 'movedTo'> {
-  /** See `MemberSources.placement`. */
+  /** The timeline's members as the storage controller stores them. */
   readonly placement?: Placement | undefined;
 }
 
 interface KnownPlacement {
   /**
-   * The generation and the members that the replicas reported at the time when the operator asked the storage controller. The controller's
-   * response is reused as long as the replicas report the same generation and members.
+   * The cache key of the storage controller's answer: the membership generation and the members that the replicas had when the controller
+   * was asked. The answer is out of date once the replicas report different values.
    */
   readonly askedFor: string;
   /** Monotonic time in ms at which the storage controller was asked. */
@@ -40,9 +40,8 @@ interface KnownPlacement {
 }
 
 /**
- * The work in progress on one timeline, such as a running recovery or a backoff. If a `Tracking` is lost, healing takes longer but stays
- * safe, because everything that safety depends on is in the `TimelineRecord`. The fields are read-only for other code, which has to call a
- * method to change them.
+ * The temporary state of the work on one timeline, such as a running recovery or a backoff. Losing this state only delays healing:
+ * everything that safety depends on is in the `TimelineRecord`. Other code may change the fields only through the methods.
  */
 export class Tracking {
   memory = EMPTY_MEMORY;
@@ -51,15 +50,21 @@ export class Tracking {
   readonly disks: KnownDisks;
   /** The safekeepers' clients and addresses at the last reconcile. They are kept to notice when a safekeeper gets a new address. */
   safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle> | undefined;
-  /** Set after a first read of offloaded WAL has failed: the monotonic time in ms at which to try again. */
+  /**
+   * When to read the timeline's offloaded WAL (WAL kept only in remote storage) a second time, after the first read has failed. Monotonic
+   * time in ms.
+   */
   rereadsOffloadedAtMs: number | undefined;
   task: RecoveryTask | undefined;
   failed: FailedRecovery | undefined;
-  /** The last fence that was raised for this timeline. Later attempts reuse this fence, so that the compute is not interrupted again. */
+  /**
+   * The last fence for this timeline: the raise of the members' term that precedes a copy. A retry of the recovery reuses it, because each
+   * new fence interrupts the compute.
+   */
   fence: Fence | undefined;
   /**
-   * The term of the last fence, for the status. The term is kept after `fence` is cleared, because a quick recovery may end before the
-   * status has shown the fence.
+   * The term to which the last recovery raised the members (its *fence*), for display in the status. Unlike `fence`, this field is not
+   * cleared when the recovery ends, because a quick recovery can end before the status is written.
    */
   fencedTerm: Term | undefined;
   /** Ended recoveries that are not reported yet, newest first. */
@@ -75,8 +80,8 @@ export class Tracking {
    */
   placement: KnownPlacement | undefined;
   /**
-   * Caches the comparisons of the replicas' last commits with the pageserver's (`withPageserverCommits`), because each costs dozens of
-   * requests.
+   * Cached results of `withPageserverCommits`, which checks whether a replica's last commit is the same as the pageserver's. Each such
+   * check costs dozens of requests.
    */
   sharedCommits: ReadonlyMap<string, SharedCommit> | undefined;
   private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
@@ -89,8 +94,8 @@ export class Tracking {
   }
 
   /**
-   * Remembers each safekeeper's latest response about its replica, and since when that response has been unchanged. `knownSinceMs` can
-   * supply a more exact start time, for example from the scans.
+   * Remembers each safekeeper's latest response about its replica, and since when the safekeeper has given that same response. If the
+   * caller knows that time better, for example from the scans, `knownSinceMs` returns it.
    */
   remember(observation: Observation, nowMs: number, knownSinceMs: (reading: Reading) => number | undefined): void {
     this.readUntilMs = nowMs;
@@ -157,8 +162,8 @@ export class Tracking {
   }
 
   /**
-   * Returns for how many ms the timeline has been in this `kind` of wait without interruption. Call it once in each
-   * reconcile.
+   * Returns for how many ms the timeline has been waiting for the same reason. `kind` names the reason, and a call with a different `kind`
+   * restarts the count at 0. Call it once in each reconcile.
    */
   waitedMs(kind: string | undefined, nowMs: number): number {
     if (this.wait === undefined || this.wait.kind !== kind) this.wait = { kind, sinceMs: nowMs };
@@ -205,8 +210,8 @@ export class Trackings {
   }
 
   /**
-   * Whether the number of timelines being worked on is above half of the limit `COUNT_MAX`. The remaining capacity is then reserved for
-   * timelines that need attention, and is not used just to keep a status up to date.
+   * Whether more than half of the `COUNT_MAX` places for timelines in progress are taken. A timeline then keeps its place only if it needs
+   * attention, not just because its status has to be kept current.
    */
   get isCrowded(): boolean {
     return this.all.size > COUNT_MAX / 2;

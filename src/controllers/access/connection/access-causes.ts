@@ -1,7 +1,10 @@
 import type { ClusterSpec } from '../../../api/cluster-spec.ts';
 import type { AccessCause } from '../../../domain/next-steps/access-steps.ts';
 
-/** Why the responses for a safekeeper id must not be used. */
+/**
+ * Why the operator cannot be sure which process has a safekeeper's id, for example because two addresses respond with that id. The operator
+ * does not use the safekeeper's responses meanwhile.
+ */
 export interface IdConflict {
   readonly problem: string;
   /** Set if the safekeeper's previous process may still be running, at the address of its previous pod. */

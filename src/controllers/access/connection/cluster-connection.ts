@@ -38,11 +38,13 @@ interface Applied {
 }
 
 /**
- * Connections of one cluster to its safekeepers, storage controller and pageservers, with the credentials that its spec
- * refers to. The Secrets and ConfigMaps are read by name: at every {@link read}, before a request if the last read is
- * older than `limits.secretRecheckMs`, and at once after a server has refused the credentials. They are not watched,
- * because that would need permission to list all Secrets. A new token is used from the next request on, and new TLS
- * material opens new connections.
+ * One cluster's connections to its safekeepers, storage controller and pageservers. The credentials come from the Secrets and ConfigMaps
+ * that the cluster's spec names. Watching those objects would need permission to list all Secrets, so they are read by name:
+ * - at every call of {@link read},
+ * - when a request is sent, if the last read is older than `limits.secretRecheckMs`,
+ * - after a server has refused the credentials.
+ *
+ * A new token is used from the next request on. New certificates or keys make this class open new connections.
  */
 export class ClusterConnection implements AsyncDisposable {
   readonly safekeepers: HttpSender;
@@ -103,8 +105,8 @@ export class ClusterConnection implements AsyncDisposable {
     this.toSafekeepers.renew({
       ...tls,
       token: this.tokenSource((current) => current.token),
-      // Allow extra connections for pulls: each pull occupies one connection to its recipient, and status requests must
-      // still get through.
+      // Allow one extra connection for each pull (a copy of a timeline) that a safekeeper may receive at the same time. A running pull
+      // occupies a connection, and status requests to that safekeeper must still get through.
       connectionsPerHostMax: PROBE_CONNECTIONS + settings.recovery.maxPerRecipient,
       ...(serverName === undefined ? {} : { serverName }),
       lookup: this.addresses.lookup,

@@ -53,9 +53,9 @@ export async function listNamedPods(
 export class PodAddresses {
   private addresses: ReadonlyMap<string, string> = new Map();
   /**
-   * Host names for which DNS has at least once returned the pod's own address. A name stays in this set while its pod has no address, so
-   * that the address of a replacement pod is used at once. Names are never removed, but the set stays small, because only a few pods have a
-   * stable name.
+   * The host names that are known to belong to a pod, because DNS has once resolved the name to that pod's IP address. Names are never
+   * removed. So when the pod is replaced, the new pod's address is used at once, without waiting for DNS. The set stays small, because only
+   * a few pods have a stable name.
    */
   private readonly proven = new Set<string>();
   private readonly askDns: LookupFunction;

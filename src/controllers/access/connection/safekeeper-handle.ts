@@ -37,8 +37,8 @@ export function connectSafekeeper(address: SafekeeperAddress, http: HttpSender, 
 }
 
 /**
- * The handle of a safekeeper that has no pod. Every request through this handle fails. The safekeeper is still a member of its timelines,
- * but its old address may belong to another safekeeper by now.
+ * Stands in for a safekeeper that has no pod, but is still a member of its timelines. Every request fails without being sent, because the
+ * safekeeper's old address may belong to another safekeeper by now.
  */
 export function absentSafekeeper(id: SafekeeperId, url: string, clock: ReadingClock): SafekeeperHandle {
   const fail = () => Promise.reject(new Failure('Unreachable', `no pod responds as safekeeper ${id}`));
@@ -73,8 +73,8 @@ export async function readProcess(
 }
 
 /**
- * How long to wait for a response from a replaced safekeeper. The timeout is short, because a replaced safekeeper normally never responds,
- * and each recovery has to wait for this check before its copy begins.
+ * The timeout of the check that a safekeeper which was replaced by a successor no longer runs. The check normally gets no response, and so
+ * may last for the whole timeout. Each recovery waits for the check before it copies, so the timeout is short.
  */
 const PRESENCE_TIMEOUT_MS = 1_000;
 

@@ -100,9 +100,12 @@ function describeRefusal(error: unknown, namespace: string): string | undefined 
 }
 
 /**
- * The safekeepers that the previous operator process found, read from the cluster's status. If the spec has changed since, the stored
- * addresses are dropped. After such a change, a safekeeper is also left out if its pod exists but no longer matches the selector. Throws
- * when the API server is unreachable.
+ * Reads from the cluster's status which safekeepers the previous operator process found, and at which addresses. If the spec has changed
+ * since that status was written, the result differs in two ways:
+ * - It has no addresses, because they may be out of date.
+ * - It leaves out each safekeeper whose pod exists but no longer matches the selector.
+ *
+ * Throws when the API server is unreachable.
  */
 export async function foundBefore(
   client: Pick<KubeClient, 'list'>,
@@ -114,8 +117,8 @@ export async function foundBefore(
   const { observedGeneration, safekeepers = [], protection, internal } = object.status ?? {};
   if (observedGeneration === generation && safekeepers.length > 0)
     return valuesById(safekeepers, ({ url, podUid }) => ({ url, podUid }));
-  // While the spec was unusable, release 0.3.0 wrote a status without the list of safekeepers. So also take the safekeepers' ids from
-  // `status.internal.places`, where the protection controller stores them.
+  // Also take safekeeper ids from `status.internal.places`, as a fallback for a status written by release 0.3.0. That release dropped the
+  // list `status.safekeepers` whenever the spec was unusable.
   const listed = lastFound(object.status);
   const places = protection?.outages === undefined ? [] : internal?.places;
   const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
@@ -184,8 +187,8 @@ async function podsAt(
 }
 
 /**
- * Whether the pod's IP address certainly belongs to it alone. A pod that has ended, or whose node is lost, no longer
- * has its address. A pod with `hostNetwork` shares its address with other processes.
+ * Whether the IP address in the pod's status is certainly used by this pod alone. A pod that is not ready or is being deleted may have
+ * given up the address already. A pod with `hostNetwork` shares the address with other processes on its node.
  */
 function hasAddress({ metadata, spec, status }: Pod): boolean {
   const isReady = status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True');

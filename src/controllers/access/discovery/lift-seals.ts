@@ -6,8 +6,9 @@ import { formatLifted } from './lifted-seals.ts';
 import type { SafekeeperPod } from './pods.ts';
 
 /**
- * The command that *lifts* seals in a pod, which means removing them without restoring the replicas. The command deletes only each seal's
- * file, and then the timeline's directory if that is empty. So it cannot harm a replica.
+ * The shell command that removes seals from a pod's disk without restoring the replicas. A seal is a placeholder file that `restore` leaves
+ * in the directory of a timeline that it could not copy. The command deletes only that file, and then the directory if it is empty. So the
+ * command cannot harm a replica.
  */
 export function liftSeals({ name, sealsAt }: SafekeeperPod, patterns: readonly string[]): Action | undefined {
   if (sealsAt === undefined) return undefined;

@@ -7,8 +7,9 @@ import type { Pod } from '../../../protection/pods/pod.ts';
 
 export interface Lifted {
   /**
-   * When `restore` finished the run that left these seals. The pod annotation that lists removed seals is valid only for that run, because
-   * a later run in the same pod may have sealed the timelines again.
+   * When the init container `restore` finished its last run in this pod. The pod annotation that lists the seals removed by a person
+   * contains such a time too. If the two times differ, the annotation is ignored, because `restore` has run again and may have sealed the
+   * same timelines again.
    */
   readonly reportedAt: string;
   readonly timelineIds: readonly string[];
@@ -21,8 +22,8 @@ export function liftedIn(pod: Pod, sealed: readonly string[] = []): Lifted {
 }
 
 /**
- * The value of the pod annotation that says which seals a person has removed. It has the time at which `restore` ended, and the indexes of
- * the removed seals in `sealed`, the list of sealed timelines that `restore` has reported.
+ * The value of the pod annotation that says which seals a person has removed. `sealed` has the timelines that `restore` has sealed.
+ * Example: `2026-01-01T10:00:00Z,0,2` means that `restore` ended at 10:00, and that the seals of `sealed[0]` and `sealed[2]` are removed.
  */
 export function formatLifted({ reportedAt, timelineIds }: Lifted, sealed: readonly string[]): string {
   return [reportedAt, ...sealed.flatMap((id, index) => (timelineIds.includes(id) ? index : []))].join();

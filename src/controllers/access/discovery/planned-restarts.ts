@@ -31,8 +31,8 @@ export class PlannedRestarts {
   }
 
   /**
-   * Like `current`, but only until the new pod has been ready once. A later absence of that safekeeper does not count
-   * as planned.
+   * The safekeeper that is down for a planned restart. Unlike `current`, this is undefined as soon as the new pod has been ready once. So
+   * if the safekeeper goes down again right after the restart, the second outage does not count as planned.
    */
   get away(): SafekeeperId | undefined {
     return this.last?.isBack === false ? this.current : undefined;

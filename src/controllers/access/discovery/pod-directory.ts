@@ -12,7 +12,8 @@ import type { PodTrouble } from '../../../kube/pod-trouble.ts';
 export interface Place {
   readonly url: string;
   /**
-   * The pod's UID. Undefined if the address comes from a status without UIDs, or if two pods claim the safekeeper's id.
+   * The pod's UID. Undefined if two pods report this safekeeper's id, or if the address was read from a cluster status that did not store
+   * the UID.
    */
   readonly podUid: string | undefined;
 }
@@ -39,7 +40,9 @@ export interface Discovery {
    * docs/internals/recovery.md).
    */
   readonly conflicts: ReadonlyMap<SafekeeperId, IdConflict>;
-  /** Pods that have not reported an id and belong to no known safekeeper, each with the reason. */
+  /**
+   * The pods for which the operator does not know which safekeeper they run. Each entry says why the pod has not reported a safekeeper id.
+   */
   readonly unidentified: readonly SilentPod[];
   /** Whether the safekeeper's id is known for every pod. If not, the size of the cluster is unknown. */
   readonly isComplete: boolean;
@@ -64,7 +67,7 @@ interface Claim {
   readonly id: SafekeeperId;
 }
 
-/** The latest search that found more pods than known safekeepers, which means that some pod's safekeeper was not identified. */
+/** Describes the last time that the operator found more pods than safekeepers, because some pods had not reported a safekeeper id. */
 interface Shortfall {
   readonly podCount: number;
   /** Names of the pods that have never reported a safekeeper id. */
@@ -81,13 +84,13 @@ const AWAIT_NEXT_POD_MS = 5 * 60_000;
 
 /**
  * Knows which safekeeper runs in which pod. A pod is asked for its safekeeper's id when the pod is new or has a new address, and every scan
- * then checks that id. A safekeeper whose pod disappears is not forgotten: the safekeeper counts as unreachable, and still counts towards
- * the size of the cluster.
+ * checks that id again. If a pod disappears, its safekeeper counts as unreachable, and still counts towards the size of the cluster.
  *
- * When an id appears at a new address, the safekeeper's pod was restarted or replaced. After a replacement, the new address is used only
- * once the old pod is no longer listed, and the safekeeper no longer responds at the old address. Until then neither address is used,
- * because two processes may have the same id, and one process may have an old disk. A response at the old address is ignored if that
- * address now belongs to another pod, such as another cluster's safekeeper with the same id.
+ * When a new pod reports a known id at a new address, the old process may still be running, and one of the two processes may have an old
+ * disk. So neither address is used until both of these are true:
+ * - Kubernetes no longer lists the old pod.
+ * - Nothing responds with that id at the old address. The exception is an old address that now belongs to another pod, such as another
+ *   cluster's safekeeper with the same id.
  */
 export class PodDirectory {
   private readonly probes: PodProbes;
@@ -119,7 +122,10 @@ export class PodDirectory {
     const { claims, unreachable } = await this.identify(pods, signal);
     const conflicts = new Map<SafekeeperId, IdConflict>();
     const moved: Array<Pick<FoundSafekeeper, 'id' | 'url'>> = [];
-    /** Safekeeper ids that are reported at several addresses, and for which no earlier address is known. */
+    /**
+     * The safekeeper ids that are new to the operator, and that several pods report at once. Each id maps to the URL of the first of those
+     * pods.
+     */
     const disputed = new Map<SafekeeperId, string>();
     let extraCount = 0;
     for (const [id, [first, second, ...more]] of groupById(claims)) {
@@ -178,8 +184,8 @@ export class PodDirectory {
   }
 
   /**
-   * The pods that were deleted before they ever reported an id, and that are expected to be created again. If the operator ignored these
-   * pods, it could assume that the cluster has only the remaining one or two safekeepers.
+   * The pods that were deleted before they reported a safekeeper id, and that Kubernetes will probably create again. They still count as
+   * part of the cluster. Otherwise a cluster of three could be mistaken for a cluster of two while its third pod is being replaced.
    */
   private awaitedPods(pods: readonly SafekeeperPod[], knownCount: number, nowMs: number): SilentPod[] {
     if (this.shortfall === undefined) return [];
@@ -231,11 +237,11 @@ export class PodDirectory {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
     // The same pod now has a new address, so no old process is left at the former address.
     if (home.podUid === pod.uid) return undefined;
-    // If one of the cluster's pods has reported an id at the old address, there is nothing more to check. With a different id, that pod
-    // runs another safekeeper. With the same id, `refresh` already reports the conflict.
+    // A pod of this cluster has reported an id at the safekeeper's old address, so that address needs no further check. If the id is a
+    // different one, the old process is gone. If the id is the same, `refresh` already reports that two pods have this id.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // One of the cluster's pods is at the safekeeper's old address, but has not reported an id. If the UID of the safekeeper's old pod is
-    // unknown, assume that this is the old pod, and that the previous process may still run in it.
+    // A pod of this cluster has the safekeeper's old address, but has not reported an id. If the UID of the safekeeper's old pod was not
+    // stored, this pod could be the old pod. To be safe, assume in that case that the safekeeper's old process still runs there.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();
@@ -255,8 +261,9 @@ export class PodDirectory {
   }
 
   /**
-   * Adds the safekeepers whose id a person has stated in a pod annotation. If a safekeeper itself reports an id, that id wins over the
-   * annotation. Each scan checks that the safekeeper at the pod's address really has the stated id.
+   * For pods whose safekeeper does not respond, takes the safekeeper's id from a pod annotation that a person has set. An id that a
+   * safekeeper has reported itself always wins over the annotation. Once the safekeeper responds, the scans check that the annotated id is
+   * right.
    */
   private noteStated(silent: readonly SafekeeperPod[]): void {
     for (const { statedId, url = '', uid } of silent) {

@@ -20,8 +20,11 @@ export interface PodRun {
 }
 
 /**
- * How a pod has changed. `Ended`: the safekeeper's container has stopped. `Ready`: the pod has become ready, or stopped
- * being ready. `Other`: a change that may affect rosters or findings. `Minor`: anything else, such as a label.
+ * How a pod has changed:
+ * - `Ended`: the safekeeper's container has stopped, or the deletion of the pod has begun.
+ * - `Ready`: the pod has become ready, or has stopped being ready.
+ * - `Other`: the pod has appeared or finally disappeared, or its IP address or the state of an init container has changed.
+ * - `Minor`: anything else, such as a new label.
  */
 export type PodChange = 'Ended' | 'Ready' | 'Other' | 'Minor';
 
@@ -32,19 +35,19 @@ export interface PodWatchOptions {
 }
 
 /**
- * Watches the pods, to notice at once when a safekeeper's container stops. Such a stop makes the last scan of that safekeeper out of date.
- * A stop is recognized by comparing the pod's UID and restart count with their values at the last scan. If the watch lags or is forbidden,
- * the operator learns of a stop later, but never sees a stop that did not happen.
+ * Watches the pods, to notice at once when a safekeeper's container stops. After a stop, the last scan of that safekeeper is out of date.
+ * The class detects a stop by comparing the pod's UID and restart count with their values at the last scan. A slow or forbidden watch only
+ * makes the operator learn of a stop later. It causes no false alarm.
  */
 export class PodWatch {
   readonly restarts = new PlannedRestarts();
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
   /**
-   * For each pod UID, the latest run of the safekeeper's container that is known to have ended. A run is numbered by the restart count
-   * during that run, so the first run is 0. Infinity for a deleted pod.
+   * For each pod UID, the number of the last run of the safekeeper's container that has ended. Runs are numbered from 0. For example, a pod
+   * with 3 restarts is in run 3, so its value is 2. A deleted pod has the value Infinity.
    */
   private readonly ended = new Map<string, number>();
-  /** The pod that carries the *turn* in an annotation. The turn is the lock that lets only one pod stop at a time. */
+  /** The pod whose annotation stores the lock that lets only one safekeeper pod stop at a time. The code calls that lock the *turn*. */
   private turnKeeper: Pod | undefined;
   private watching:
     | { readonly selector: string; readonly stop: AbortController; readonly kept: KeptList<Pod> }
@@ -133,7 +136,7 @@ export class PodWatch {
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
     if (id === undefined) return;
     if (isOrdered) this.restarts.noteOrder(id, uid, clock);
-    // Count the restart as planned only if it stops a single pod that was ready. Any other absence is reported as an incident.
+    // A restart counts as planned only if it stops just one pod, and that pod was ready. Any other restart is reported as an outage.
     if (((isOrdered && turn[0] === uid) || isEvicted === true) && isReady(pod)) this.restarts.begin(id, uid, clock);
   }
 

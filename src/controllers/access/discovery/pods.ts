@@ -25,16 +25,16 @@ export interface SafekeeperPod {
   readonly isTerminating?: boolean;
   readonly isUnready?: boolean;
   /**
-   * The safekeeper's id from the pod's roster. Set only while the pod's last init container, normally `restore`, is
-   * running.
+   * The id of the safekeeper that is waiting to start in this pod, read from the annotation that the operator writes for `restore`. Set
+   * only while the pod's last init container, normally `restore`, is running.
    */
   readonly waitingId?: number | undefined;
   /** The safekeeper's id, if a person has stated it in an annotation. */
   readonly statedId?: number | undefined;
   readonly hasRestore?: boolean;
   /**
-   * What the pod's `restore` container reports as sealed. The safekeeper's API cannot tell a seal from a missing
-   * replica.
+   * The timelines that the pod's `restore` could not copy, and for which it has left a placeholder (a *seal*). They are taken from the
+   * report of `restore`, because the safekeeper's API shows a sealed replica simply as missing.
    */
   readonly sealed?: RestoreReport['sealed'];
   /** The container and the directory in which a person can remove the pod's seals. Undefined if the pod has no seals. */

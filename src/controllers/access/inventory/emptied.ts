@@ -22,10 +22,10 @@ export class EmptiedCluster {
   }
 
   /**
-   * Updates `count`, the number of missing timelines, from a scan.
-   * - `expected` has the safekeepers that should respond. It is empty while the operator has not yet identified all safekeepers.
-   * - `namedCount` is the number of timelines whose ids the operator knows. Each of these timelines reports its own loss, so `count` leaves
-   *   them out.
+   * Updates `count` from a scan. `count` covers only the missing timelines whose ids are unknown, because a timeline with a known id
+   * reports its own loss.
+   * - `expected` has the safekeepers that should respond. It is empty until the operator has identified all safekeepers.
+   * - `namedCount` is the number of timelines whose ids the operator knows.
    */
   follow(
     { views }: Pick<Inventory, 'views'>,
@@ -40,11 +40,11 @@ export class EmptiedCluster {
       if (listedCount === 0) this.count = Math.max(this.count, Math.max(0, ...counts) - namedCount);
       this.listedBefore = undefined;
     }
-    // If the storage controller has listed each safekeeper's timelines, the operator knows the ids of the missing timelines. Each of those
-    // timelines then reports its own loss, so `count` need not include them.
+    // `count` is only for missing timelines whose ids are unknown. Once the storage controller has said which timelines belong on each
+    // safekeeper, all ids are known, and each missing timeline is reported on its own.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
-    // Unless the timelines' ids are known, end the alarm only when as many timelines are back as were missing. The return of a few
-    // timelines proves nothing, because computes may have created them again, empty.
+    // End the alarm about missing timelines when their ids are known, or when a safekeeper again lists as many timelines as were missing.
+    // The return of just a few timelines is not enough, because computes may have created those again, empty.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

@@ -81,7 +81,7 @@ export async function scanCluster(
   signal: AbortSignal,
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
-  /** Ids that a scan received from another safekeeper's address. Maps each such id to that address. */
+  /** The ids that turned up at the wrong address. If safekeeper 1's URL responds with id 2, this maps 2 to that URL. */
   const idsAtWrongAddress = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
     scanSafekeeper(safekeeper, before.views.get(safekeeper.id), idsAtWrongAddress, { names, clock }, signal);
@@ -133,7 +133,8 @@ async function scanSafekeeper(
     const [process = earlier.process, timelines, peer] = await Promise.all([
       readProcess(safekeeper, signal),
       listTimelines(client, known?.timelines, context, signal),
-      // Check the id at `peerUrl` too. If `peerUrl` led to another safekeeper, a pull from that address would copy the wrong replica.
+      // Also check which id responds at `peerUrl`, the address from which other safekeepers copy this safekeeper's timelines. If that
+      // address led to a different safekeeper, they would copy the wrong replica.
       safekeeper.peerClient?.nodeStatus(signal).catch(() => undefined),
     ]);
     if (peer !== undefined && peer.id !== id)
@@ -164,8 +165,8 @@ async function listTimelines(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, TimelineName>> {
   const list: TimelineName[] = [];
-  // Compare each entry with the entry at the same index of the previous list. This works because a safekeeper lists an unchanged set of
-  // timelines in the same order. Looking the entry up among 100,000 names would cost more than parsing it.
+  // To see whether the list of timelines has changed, walk through the old and the new list side by side. That is much cheaper than looking
+  // each timeline up among 100,000 names. It works because a safekeeper always lists the same set of timelines in the same order.
   const expected = known?.values();
   let isSame = true;
   for await (const batch of client.listTimelines(signal)) {
@@ -210,8 +211,8 @@ export function hasSecondOutage(before: Inventory, now: Inventory): boolean {
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;
 /**
- * How often a safekeeper is scanned if it has been unreachable for longer than `RETURN_EXPECTED_MS`, and requests to it time out. Timelines
- * may be waiting for the safekeeper, and only a scan notices that it is back.
+ * The interval between scans while a safekeeper has been down for longer than `RETURN_EXPECTED_MS`, and requests to it time out. The
+ * timelines' reconciles skip such a safekeeper, so only a scan can notice its return. Timelines may be waiting for that return.
  */
 const UNREACHABLE_RECHECK_MS = 10_000;
 

@@ -1,6 +1,6 @@
-// To force a pageserver to upload, a rescue sets the tenant's `checkpoint_timeout` to one second plus one millisecond. No person would
-// choose that value, so the operator can tell that a rescue has set it. The rescue also adds some micro- and nanoseconds to this *forced*
-// value, which encode the tenant's previous setting. So any operator process can put the previous setting back, even if the rescue's
+// To make a pageserver upload soon, a rescue shortens the tenant's `checkpoint_timeout` to `1s 1ms`. No person would choose that value, so
+// the operator recognizes it as its own. The tenant's original setting is encoded in extra micro- and nanoseconds: for example, an original
+// `10m` (600 seconds) gives `1s 1ms 602ns`. So any operator process can put the original setting back, even if the rescue's
 // SafekeeperTimeline is gone.
 
 const FORCED = /^1s 1ms(?: (\d+)us)?(?: (\d+)ns)?$/;

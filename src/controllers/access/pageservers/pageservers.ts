@@ -39,8 +39,8 @@ export class Pageservers implements Disposable {
       url === undefined ? undefined : new PageserverClient({ http: connection.storageController, url });
     this.directory = directory;
     this.uploads = new Uploads({ directory, controller, clock });
-    // When a tenant is first read from the pageservers, check its `checkpoint_timeout`. An earlier operator process may have changed that
-    // setting for a rescue, and not put it back.
+    // When the operator first finds a tenant on the pageservers, have the tenant's `checkpoint_timeout` checked. An earlier operator
+    // process may have shortened that setting for a rescue, and stopped before putting the original value back.
     this.positions = new Positions({ ...options, directory, closed, onFound: (tenant) => this.uploads.watch(tenant) });
     void this.positions.run();
     void this.uploads.resetLeftSettings(closed);

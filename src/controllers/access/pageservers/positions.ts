@@ -40,11 +40,10 @@ interface Known extends PageserverPosition {
   readonly behindSinceMs: number | undefined;
   /**
    * Whether the pageserver is known to have the same WAL history as the replicas.
-   *
    * - `Advanced`: yes, because the pageserver has just read WAL from the replicas.
    * - `Checked`: yes, because the replicas' WAL was checked at the pageserver's position.
-   * - `Outdated`: no longer known, because the replicas may have changed. Even a higher position at the next read proves nothing, because
-   *   the pageserver may have advanced before the replicas changed.
+   * - `Outdated`: unknown, because the replicas may have changed, for example in a restart of a safekeeper. If the pageserver's next
+   *   position is higher, the answer is still unknown: the pageserver may have read that WAL before the replicas changed.
    */
   fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
@@ -70,13 +69,13 @@ const TICK_MS = 1_000;
 const READS_MAX = 4;
 const READING_AGE_MIN_MS = 1_000;
 /**
- * A pageserver's response counts as recent for this long. A reconcile's wait for an unreachable safekeeper is shorter, so the response does
- * not expire during that wait.
+ * A pageserver's response counts as recent for this long. The time is longer than a reconcile's wait for an unreachable safekeeper.
+ * Otherwise a response could already be too old when the reconcile gets to use it.
  */
 const RECENT_MS = 20_000;
 /**
- * A pageserver counts as behind only if it lacks more WAL than this. The commit position can lie within a record, and
- * the pageserver then waits for the rest of that record.
+ * A pageserver counts as behind the replicas only if it lacks more committed WAL than this. A small gap is normal: the committed WAL can
+ * end in the middle of a record, and a pageserver reads only whole records.
  */
 const BEHIND_BYTES = 1024n * 1024n;
 const STUCK_MS = 4 * 60_000;
@@ -89,8 +88,8 @@ export class Positions {
   private readonly options: PositionsOptions;
   private readonly tenants = new Map<TenantId, TenantReading>();
   /**
-   * The tenants whose positions a caller needs now, before the next periodic read of all tenants. Each tenant maps to the callbacks that
-   * wait for the result, by `tenant/timeline`.
+   * The tenants for which a caller has requested the pageservers' positions now, instead of waiting for the next periodic read. The inner
+   * map has the callbacks to run when the answer arrives, one for each `tenant/timeline`.
    */
   private readonly wanted = new Map<TenantId, Map<string, () => void>>();
   private readonly permits = new Semaphore(READS_MAX);
@@ -106,8 +105,8 @@ export class Positions {
   }
 
   /**
-   * Why replicas cannot be compared with the pageservers' positions. Undefined until the problem has lasted longer than a pageserver's
-   * restart or a tenant's move would.
+   * Why the operator cannot get the pageservers' positions, for example because no pageserver has a tenant. A problem is returned only
+   * after it has lasted for `LASTING_MS`, so that a pageserver's restart or a tenant's move raises no alarm.
    */
   get lastingProblem(): string | undefined {
     const [first, ...others] = [...this.missing].filter(([, sinceMs]) => this.lookedAtMs - sinceMs >= LASTING_MS);
@@ -117,8 +116,9 @@ export class Positions {
   }
 
   /**
-   * Whether to keep reporting a stuck pageserver that the previous operator process reported. True until this process has read every tenant
-   * once. A pageserver that is behind the replicas at that first read counts as stuck at once, without the usual wait of `STUCK_MS`.
+   * Keeps the alarm about a stuck pageserver on across a restart of the operator. True if the previous operator process had raised that
+   * alarm, and this process has not yet read the positions of all tenants. Meanwhile, a pageserver that is behind the replicas counts as
+   * stuck at once, not only after `STUCK_MS`.
    */
   get mayStillBeStuck(): boolean {
     return this.options.wasStuck === true && !this.hasSwept;
@@ -152,9 +152,9 @@ export class Positions {
   }
 
   /**
-   * Returns what the pageservers last reported about the timeline, or undefined if they have not been asked yet. If there is no very recent
-   * answer, the method also sends a new request, and calls `onRead` when that request has ended. An answer never counts as recent if it was
-   * requested before the monotonic time `sinceMs`.
+   * Returns the pageservers' last answer about the timeline, or undefined if they have not been asked yet. The method also asks them again
+   * in the background if that answer is at least a second old, or was requested before the monotonic time `sinceMs`. `onRead` is called
+   * when the new request has ended.
    */
   read(timeline: TenantTimelineId, onRead?: () => void, sinceMs = -Infinity): PageserverReading | undefined {
     const nowMs = this.options.clock.monotonicMs();
@@ -175,12 +175,12 @@ export class Positions {
   }
 
   /**
-   * Asks the pageservers for the position of a timeline that the operator sees for the first time, and waits for the answer. The timeline's
-   * first status can then take that position into account. No request is sent in three cases:
+   * Fetches the pageserver's position in a newly found timeline, so that the timeline's first status can take the position into account. No
+   * request is sent in three cases:
    * - The position is already known.
-   * - The periodic read of all tenants (a *sweep*) is running or due. A sweep pauses between tenants to spare the pageservers. An operator
-   *   that has just started may see every timeline for the first time, and would otherwise ask about all tenants without such pauses.
-   * - The last attempt to list the pageservers' shards has failed, so the reconcile might wait for an unreachable pageserver.
+   * - The periodic read of all tenants is running or due. That read is throttled to spare the pageservers. Right after the operator has
+   *   started, every timeline may be new, and a request for each would bypass the throttling.
+   * - The last attempt to list the pageservers' shards has failed. A request might then hold up the reconcile until it times out.
    */
   async readNew(timeline: TenantTimelineId, signal: AbortSignal): Promise<void> {
     const { clock, directory } = this.options;
@@ -198,9 +198,9 @@ export class Positions {
   }
 
   /**
-   * Whether the pageserver's position is still `lsn`, and the replicas' WAL has not been checked at `lsn` yet. If the last response from
-   * the pageserver is too old to tell, the function returns false and asks the pageserver again. `onStill` is called if the new response
-   * still has the position `lsn`.
+   * True if the pageserver has stopped at `lsn`, and the operator has yet to check that the replicas' WAL fits the pageserver's at that
+   * LSN. This needs a recent response from the pageserver. If the last response is too old, the method returns false and sends a new
+   * request. `onStill` is called if the new response shows the pageserver still at `lsn`.
    */
   standsUnchecked(timeline: TenantTimelineId, lsn: Lsn, onStill: () => void): boolean {
     const known = this.knownAt(timeline, lsn);
@@ -216,7 +216,8 @@ export class Positions {
 
   noteChecked(timeline: TenantTimelineId, lsn: Lsn): void {
     const known = this.knownAt(timeline, lsn);
-    // Do not mark the timeline as checked if one of the tenant's shards is beyond `lsn`. The replicas' WAL was checked only at `lsn`.
+    // Mark the timeline as checked only if all the tenant's shards are at `lsn`. A check of the replicas' WAL at `lsn` says nothing about a
+    // shard that has read further.
     if (known?.highestLsn === lsn) known.fit ??= 'Checked';
   }
 
@@ -227,10 +228,10 @@ export class Positions {
 
   /**
    * Schedules a new read of the pageservers' positions in all tenants. Call it in two cases:
-   * - A safekeeper may have just started. Its disk may have been rolled back to a snapshot while it was stopped, and comparing its replicas
-   *   with the pageservers' positions can reveal that.
-   * - A majority of the safekeepers may have stopped. If they return with empty disks, a compute can overwrite the last commits at once. So
-   *   the operator has to learn beforehand how far those commits went.
+   * - A safekeeper may have just started. Its disk may have been rolled back to a snapshot. The pageservers' positions can reveal that the
+   *   replicas now lack WAL.
+   * - A majority of the safekeepers may have stopped. If they return with empty disks, a compute can at once write new WAL in place of the
+   *   last commits. To notice that loss, the operator must already know at which LSN those commits ended.
    */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
@@ -263,8 +264,8 @@ export class Positions {
       if (closed.aborted) return;
       const startedMs = clock.monotonicMs();
       await this.readTenant(tenant);
-      // A read that took this long suggests a dead pageserver. List the shards again, so that the reads of that pageserver's other tenants
-      // fail at once instead of each waiting for a timeout.
+      // If reading this tenant was slow, its pageserver may be dead. Ask all pageservers for their shards again, which marks the shards of
+      // a dead pageserver as gone. Reading that pageserver's other tenants then fails at once, instead of after a timeout for each.
       if (clock.monotonicMs() - startedMs >= RECENT_MS) await directory.refresh(closed);
       owedMs += (clock.monotonicMs() - startedMs) * (1 / SWEEP_SHARE_MAX - 1);
       if (owedMs < TICK_MS) continue;
@@ -387,9 +388,11 @@ function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: 
 }
 
 /**
- * Whether the timeline should be compared with the pageserver again: the pageserver's position has moved, the replicas may have changed, or
- * the number of branches has changed. Branches matter because, between two readings, a pageserver can advance, create a branch, crash, and
- * fall back to its old position. Only the new branch then shows that the pageserver had advanced.
+ * Whether the timeline's replicas should be compared with the pageserver again. That is so in three cases:
+ * - The pageserver's position has moved.
+ * - The replicas may have changed.
+ * - The number of branches has changed. Example: between two reads, the pageserver advances from 0/100 to 0/400, creates a branch there,
+ *   crashes, and falls back to 0/100. Only the new branch shows that the WAL has reached 0/400.
  */
 function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
   return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;

@@ -69,7 +69,7 @@ function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches'])
     isUnwritten: shards.every(({ isUnwritten }) => isUnwritten),
     isSharded: shards.length > 1,
     isUploaded: shards.every(({ uploadedLsn, lastRecordLsn }) => uploadedLsn >= lastRecordLsn),
-    // Ask only shard 0 whether a compute can start, because the compute gets its base backup from that shard.
+    // Shard 0 alone decides whether a compute can start, because a compute gets its base backup from shard 0.
     isStartable: first.isStartable,
     pgVersion: first.pgVersion,
     startedMs: first.startedMs,

@@ -8,14 +8,14 @@ import { PageserverClient, type Shard } from '../../../safekeeper/pageserver.ts'
 export interface PlacedShard extends Shard {
   readonly client: PageserverClient;
   /**
-   * Set if the shard's pageserver no longer lists the shard, or does not respond. The entry is kept for its `generation`, a number that
-   * Neon increases whenever it assigns the shard to a pageserver. With that number the operator can recognize an outdated copy of the shard
-   * on another pageserver: such a copy has a lower generation.
+   * Set if the shard's pageserver no longer lists the shard, or does not respond. The entry is kept to remember the shard's `generation`,
+   * which Neon increases each time it assigns the shard to a pageserver. For example, if this entry has generation 5, a copy with
+   * generation 4 on another pageserver is outdated, and is not used.
    */
   readonly isGone: boolean;
   /**
-   * Whether the shard was listed at a time when all pageservers responded. If false, the shard may have moved to a pageserver that did not
-   * respond.
+   * Whether the shard's location is certain, because every pageserver has responded in a search that found the shard. If false, a
+   * pageserver that did not respond may have a newer copy of the shard.
    */
   readonly isConfirmed: boolean;
 }
@@ -70,8 +70,9 @@ export class ShardDirectory {
   }
 
   /**
-   * Why the tenant may have moved away from the pageservers that {@link shardsOf} returns; undefined if it is known not to have moved. Even
-   * after a move, the old pageservers' positions remain valid as lower bounds, because a pageserver reads only committed WAL.
+   * A message that says that the tenant may have moved to a pageserver that does not respond. Undefined if there is no such doubt. The
+   * positions read from the tenant's known pageservers are useful despite the doubt: a pageserver reads only committed WAL, so the commits
+   * reach at least that far.
    */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
@@ -79,9 +80,9 @@ export class ShardDirectory {
   }
 
   /**
-   * Forgets the shards that no pageserver lists any more, except the shards of the `wanted` tenants. Forgetting matters when a deleted
-   * tenant is created again. Neon then counts the generations of the tenant's shards from 1 again, so the new shards would look older than
-   * the remembered ones.
+   * Forgets the shards that have disappeared from the pageservers, unless their tenant is in `wanted`. This matters if a deleted tenant is
+   * created again. Its new shards start at generation 1, and would be ignored as outdated if an old shard with generation 5 were still
+   * remembered.
    */
   keepOnly(wanted: ReadonlySet<TenantId>): void {
     const kept = [...this.last.tenants].flatMap(([tenant, all]) => {

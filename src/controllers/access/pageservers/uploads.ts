@@ -19,8 +19,9 @@ export interface UploadsOptions {
 }
 
 /**
- * How long a tenant keeps its shortened `checkpoint_timeout` after a rescue last asked for an upload. A pageserver checks that timeout only
- * once in each `compaction_period`. This time is longer than the default period, so the upload begins before the setting is put back.
+ * A rescue forces an upload by shortening the tenant's `checkpoint_timeout`. The original setting is put back this long after the rescue
+ * last asked for the upload. The time exceeds the default `compaction_period`, because a pageserver looks at `checkpoint_timeout` only once
+ * in each such period.
  */
 const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
@@ -32,8 +33,9 @@ const SHARED_MS = 2_000;
 const TENANTS_MAX = 10_000;
 
 /**
- * Makes a pageserver upload the WAL that is only in its memory. Can also make a pageserver forget WAL records that change no data. The
- * operator does both only for a rescue, and changes nothing else on a pageserver.
+ * Does the only two things that the operator ever changes on a pageserver, both for a rescue:
+ * - It makes the pageserver upload the WAL that is only in the pageserver's memory.
+ * - It makes the pageserver forget WAL records that change no data. A pageserver never uploads such records alone.
  */
 export class Uploads {
   private readonly options: UploadsOptions;
@@ -53,7 +55,7 @@ export class Uploads {
    */
   async flush(timeline: TenantTimelineId, position: Lsn, signal: AbortSignal): Promise<boolean> {
     const [shard] = this.options.directory.shardsOf(timeline.tenantId);
-    // Neon cannot address a shard in this request.
+    // Give up if the tenant is sharded, because Neon's request for an upload accepts only a tenant's id, not a shard's.
     if (shard?.id !== timeline.tenantId) return false;
     return await shard.client.flush(timeline, position, signal).catch((error: unknown) => {
       signal.throwIfAborted();
@@ -115,11 +117,12 @@ export class Uploads {
   }
 
   /**
-   * Decides whether the pageserver may forget the timeline's WAL that it has read but not uploaded. The question arises if none of those
-   * WAL records changes data, because the pageserver never uploads such WAL. The result is:
-   * - undefined if all WAL is uploaded, or if one of the records changes data.
-   * - `Needed` if no record changes data, but a branch of the tenant begins in WAL that is not uploaded, and so needs that WAL.
-   * - `Droppable` if no record changes data, and no branch begins in WAL that is not uploaded.
+   * A pageserver never uploads WAL in which no record changes data. This method checks whether the timeline ends in such WAL, and whether
+   * the pageserver may forget it. The result is:
+   * - `Droppable`: the timeline ends in such WAL, and the pageserver may forget it.
+   * - `Needed`: the timeline ends in such WAL, but the pageserver must keep it. One of the tenant's branches begins in WAL that is not
+   *   uploaded.
+   * - undefined: all WAL is uploaded, or the rest of the WAL changes data, or the tenant is sharded.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
     if (!(await this.areEmpty(tenantId, (each) => each === timelineId, signal))) return undefined;
@@ -127,9 +130,9 @@ export class Uploads {
   }
 
   /**
-   * Makes the pageserver forget WAL records that change no data and are not uploaded. The function does so by having the pageserver load
-   * the tenant again, which takes all the tenant's timelines back to their last upload. Nothing is done if a timeline would lose data that
-   * way. A timeline for which `hasQuorum` returns true loses nothing, because the pageserver reads its WAL from the safekeepers again.
+   * Makes the pageserver forget the WAL that it has not uploaded, if that WAL changes no data. For that, the pageserver reloads the tenant,
+   * which takes *all* the tenant's timelines back to their last upload. So the method does nothing if another timeline would lose data.
+   * Another timeline is safe if `hasQuorum` is true for it, because the pageserver can read its WAL from the safekeepers again.
    */
   async dropEmptyRecords(
     { tenantId, timelineId }: TenantTimelineId,
@@ -163,8 +166,8 @@ export class Uploads {
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // Return false for a sharded tenant. WAL records that change no data need no special handling there, because a shard's uploaded
-    // position advances past them.
+    // Return false for a sharded tenant. Only an unsharded tenant has the problem that WAL without data changes never counts as uploaded. A
+    // shard advances its uploaded LSN past such WAL by itself.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))
