@@ -36,9 +36,9 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * The monotonic time after which a read of a timeline's status counts as fresh. Before the operator restarts a pod, it needs a fresh read
-   * of each timeline on that pod's safekeeper. The time stays fixed until all reads are done. If it moved with the clock, the first reads
-   * could become too old before the last ones finish.
+   * Before the operator restarts a pod, it reads the status of each timeline on that pod's safekeeper. Only reads made after this monotonic
+   * time count. The time stays fixed until all reads are done: with a rule such as "in the last 3 seconds", the first reads could expire
+   * before the last ones finish.
    */
   private readsSinceMs: number | undefined;
 
@@ -52,10 +52,10 @@ export class Applier {
     const { clock } = this.options;
     const own = observed.budgets?.own;
     const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
-    // The order of the two writes, the pods' labels and the PodDisruptionBudget, matters. A budget that allows an eviction counts only the
-    // pods with the label `verified`, which marks safekeepers that were seen with all their replicas. So update the labels before writing
-    // such a budget, or an outdated label could allow an unsafe eviction. A budget that allows no eviction is written first, and the labels
-    // after it.
+    // Write the pods' labels and the PodDisruptionBudget in a safe order:
+    // - If the budget allows an eviction, label the pods first. Such a budget counts the pods with the label `verified` (the safekeeper was
+    //   seen with all its replicas), so an outdated label could allow an unsafe eviction.
+    // - If the budget blocks all evictions, write the budget first.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
     const written = await attempt(round, 'manage the PodDisruptionBudget', () =>
@@ -98,9 +98,9 @@ export class Applier {
   }
 
   /**
-   * Whether the operator has just read the status of each of the safekeeper's timelines. If not, this function requests the reads. A scan
-   * is not enough, because it does not show whether a compute has lost its connection to the safekeeper. Only a timeline's status shows
-   * that, and the last read of that status may be an hour old.
+   * Whether the operator has just read the status of each timeline on the pod's safekeeper. Requests the reads that are missing. A restart
+   * needs these reads, because only a timeline's status shows whether a compute has lost its connection to the safekeeper. The regular scan
+   * does not show that, and the last read of a timeline's status may be an hour old.
    */
   private areReadsFresh(observed: Observed, pod: Pod, cluster: ScannedCluster): boolean {
     const id = entryOf(observed, pod)?.id;

@@ -69,8 +69,8 @@ export class ClusterProtection {
   }
 
   /**
-   * Runs one reconcile. `object` has the newest status, even if that is not written yet. `cluster` is undefined while
-   * the safekeepers cannot be scanned.
+   * Runs one reconcile. The status in `object` is the newest one, which the API server may not have stored yet. `cluster` gives access to
+   * the results of the operator's scans, and is undefined while the safekeepers cannot be scanned.
    */
   async reconcile(
     object: SafekeeperCluster,

@@ -147,8 +147,9 @@ export class Observer {
   }
 
   /**
-   * Takes note of the result of writing the PodDisruptionBudget. If an admission policy has refused the write, the operator repeats its dry
-   * run of the budget, because the policy may have been added since the last dry run.
+   * Takes note of the result of writing the PodDisruptionBudget. The operator tests in a dry run whether admission policies accept its
+   * budget, and caches the answer. If a real write is refused, that answer is dropped, because somebody may have added a policy since the
+   * dry run.
    */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
@@ -171,8 +172,9 @@ export class Observer {
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
     const protection = view.status.protection ?? NOTHING_YET;
     const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
-    // While all safekeepers are up, do not update the WAL positions in the pods' rosters, which saves writes. `restore` uses those
-    // positions to notice a volume that was rolled back, and a volume can be rolled back only while its safekeeper is down.
+    // The operator tells `restore` each timeline's WAL position in a pod annotation, so that `restore` can notice a volume that was rolled
+    // back. A rollback can happen only while a safekeeper is down. So while all safekeepers are up, keep the old positions, which saves
+    // writes.
     const areAllUp = neededIds(view).every((id) =>
       view.pods.some((pod) => idOf(view, pod) === id && isServing(view, pod)),
     );
@@ -278,10 +280,9 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the workloads again whenever the pods or the spec change. With a stale copy of a workload, the operator could mistake outdated
-    // pods for up-to-date ones. That is dangerous just after `guardRollouts` is turned off. The operator then removes the label `guarded`
-    // from all pods that it considers up to date. Only that label keeps StatefulSets and ReplicaSets from deleting the outdated pods all at
-    // once.
+    // Read the StatefulSets and Deployments again whenever the pods or the spec change. With a stale copy, the operator could take outdated
+    // pods for up-to-date ones. If `guardRollouts` has just been turned off, the operator would then remove the label `guarded` from those
+    // pods, and Kubernetes could delete them all at once.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),

@@ -74,9 +74,9 @@ export function plan(seen: Observed): Plan {
 }
 
 /**
- * The pods' rollout states, changed so that the operator starts no rollout restart if the admission policy for `guardRollouts` is missing.
- * In that case each pod gets the state `Released`, unless it has `OnDelete`. Without the policy, StatefulSets and ReplicaSets delete
- * outdated pods themselves, so the operator must not evict further pods at the same time.
+ * Keeps the operator out of rollouts if the admission policy for `guardRollouts` is missing. Without the policy, StatefulSets and
+ * ReplicaSets delete outdated pods themselves, so the operator must not evict further pods. To that end, every pod's rollout state except
+ * `OnDelete` is replaced by `Released`, for which the operator plans no rollout.
  */
 function guardedStates({ guard = 'Installed', rolloutStates }: Observed): RolloutStates {
   if (guard === 'Installed') return rolloutStates;
@@ -105,9 +105,9 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // If this reconcile changes `status.protection.repair`, for example by ending a repair, restart no pod now. The next repair may already
-  // be due, but it can be planned only after the changed status is stored. Until then, a rollout could restart a pod that should wait for
-  // its repair.
+  // Restart no pod in a reconcile that changes `status.protection.repair`, for example by ending a repair. Another pod may need a repair
+  // too, which the operator can plan only after the new status is stored. Without this wait, a rollout could restart that pod before its
+  // repair is planned.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
@@ -154,8 +154,8 @@ function hasUnfitTemplate(observed: Observed, pod: Pod, state: RolloutState | un
 }
 
 /**
- * Replaces the temporary reasons against a restart (`isPassing`) with a fixed message. The statuses of many timelines quote these reasons,
- * so each change of the text would cause many writes.
+ * Replaces the temporary reasons against a restart, such as "safekeeper 2 has no ready pod", with one message that never changes. The
+ * statuses of many timelines quote these reasons, and would all have to be written again whenever the text changed.
  */
 function steady(blockers: readonly Blocker[]): Blocker[] {
   const lasting = blockers.filter(({ isPassing }) => !isPassing);

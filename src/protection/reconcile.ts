@@ -126,8 +126,9 @@ export class ProtectionReconciler {
     };
     entry.reconciledAtMs = clock.monotonicMs();
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
-    // During a rescue, shorten the interval between reconciles from `STEP_MS` towards `RESCUE_STEP_MS`, but not below four times the
-    // duration of this reconcile. In a large cluster, more frequent reconciles would take CPU time away from the rescues.
+    // Reconcile more often during a rescue. The interval is then four times the duration of this reconcile, but between `RESCUE_STEP_MS`
+    // and the normal `STEP_MS`. It depends on the duration so that the slow reconciles of a large cluster do not take CPU time away from
+    // the rescue.
     const rescueStepMs = Math.max(RESCUE_STEP_MS, 4 * (clock.monotonicMs() - entry.reconciledAtMs));
     entry.stepMs = scanned(key)?.isRescuing() === true ? Math.min(STEP_MS, rescueStepMs) : STEP_MS;
     const before = entry.outcome;
@@ -159,8 +160,8 @@ export class ProtectionReconciler {
     }
     if (entry.outcome === undefined || !semanticEqual(inputsOf(entry.status), inputsOf(status)))
       enqueue.protection(key);
-    // While evictions are blocked, reconcile after every scan, even if the status is unchanged. The scan may have found something that
-    // belongs in the pods' rosters but does not show in the status.
+    // While evictions are blocked (`hold`), reconcile after every scan of the safekeepers, even if the status is unchanged. The scan may
+    // have found something that does not show in the status, but that `restore` must be told through the pods' annotations.
     else if (entry.outcome.hold !== undefined || !semanticEqual(detailsOf(entry.status), detailsOf(status)))
       this.noteChange(key);
     entry.status = status;

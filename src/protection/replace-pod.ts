@@ -78,9 +78,9 @@ async function confirm(
   { pod, purpose, cause }: Restart,
   cluster: ScannedCluster,
 ): Promise<Pod[]> {
-  // Go on only if the API server has already stored this plan's `repair` (the pod to repair) and `withheld` (the pods that get no
-  // `restore`). The webhook reads both fields from the stored status when it builds the new pod. Also, if two operators run at once, both
-  // act on the same stored `repair`, and so cannot restart two different pods.
+  // Go on only after the API server has stored two fields of the status: `repair` (which pod to repair) and `withheld` (which pods get no
+  // `restore`). There are two reasons. The webhook reads the stored fields when it builds the new pod. And if two operators run at once,
+  // the stored `repair` keeps them from restarting two different pods.
   const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);
@@ -99,8 +99,8 @@ async function confirm(
   const [status, nowMs] = [{ ...view.status, ...cluster.maintenance() }, clock.wallTimeMs()];
   const now = { ...view, pods, owners, sites, status, nowMs };
   if (blockersOf(now, same, purpose).length > 0) return [];
-  // In a rescue, `restore` in the new pod has to create new replicas, the seeds. The webhook copies the list of seeds from the stored
-  // status into the new pod. So delete the old pod only after the API server has stored a status with that list.
+  // In a rescue, `restore` in the new pod has to create empty replicas (*seeds*) for the timelines in `acceptedLosses`. The webhook copies
+  // that list from the stored status into the new pod. So do not delete the old pod until the API server has stored the list.
   const seedsOf = (identities: readonly Identity[] | undefined, each: Pod) =>
     identities?.find(({ id }) => id === idOf(now, each))?.acceptedLosses;
   const companions = companionsOf(now, wanted(), same).filter((each) => seedsOf(view.identities, each) !== undefined);

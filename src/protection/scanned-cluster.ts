@@ -13,8 +13,8 @@ export type Trouble = {
   readonly timelines: readonly string[];
   readonly cause: string;
   /**
-   * Other safekeepers that the rescue may restart together with this one. That does no harm, because none of their timelines can commit
-   * anyway.
+   * The ids of other safekeepers that a rescue may restart at the same time as this one. Stopping them blocks no commits, because none of
+   * their timelines can commit anyway.
    */
   readonly together?: readonly number[];
 };
@@ -40,9 +40,8 @@ export interface RepairOutlook {
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
   /**
-   * Set if the safekeeper's repair is blocked because a timeline needs this safekeeper for its quorum, but a person has a way out. The
-   * person first stops the computes of all timelines that lack a replica, and can then stop this safekeeper safely. While those computes
-   * run, another safekeeper would have to be repaired first.
+   * Set if this safekeeper can be stopped safely, but only after a person has stopped the computes of all timelines that lack a replica.
+   * While those computes run, a timeline needs this safekeeper for its quorum, so another safekeeper would have to be repaired first.
    */
   readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
@@ -88,9 +87,8 @@ export interface ScannedCluster {
    */
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
   /**
-   * The timelines and their WAL positions, for the pods' rosters. Undefined before the first scan. `kept` is the list that the status has
-   * now. If a timeline's WAL has only grown since `kept` was made, the result repeats the old position, so that the rosters need not be
-   * written again.
+   * The timelines and their WAL positions, which the operator passes to `restore` in a pod annotation. Undefined before the first scan. To
+   * save writes of that annotation, pass the previous list as `kept`: a timeline whose WAL has merely grown then keeps its old position.
    */
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */
@@ -100,8 +98,8 @@ export interface ScannedCluster {
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
   readonly clientAt: (url: string) => SafekeeperClient;
   /**
-   * Up to `count` of the safekeeper's timelines. Each comes with another member that has a replica of that timeline. The selection begins
-   * at the index `from` in the safekeeper's timelines, and wraps around at the end.
+   * Up to `count` timelines of safekeeper `id`. For each timeline, `witness` is the id of another safekeeper that has a replica of it. The
+   * selection begins at the index `from` in the safekeeper's timelines, and wraps around at the end.
    */
   readonly sharedWith: (
     id: number,

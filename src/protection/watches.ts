@@ -91,9 +91,9 @@ export class Watches {
     watch.cancel = () => silence.cancel(new Error('the watch is not needed any more'));
     watchSlots.free--;
     try {
-      // Start the watch at resource version 0, that is, from what the API server has in its cache. A read that is sent afterwards is at
-      // least as new, so no change is missed. Without a version, the API server would first wait for its cache to catch up with etcd, which
-      // times out if etcd sends no progress notifications.
+      // Start the watch at resource version 0, which means "from the API server's cache". No change is missed, because the objects are read
+      // again after the watch has started, and that read is at least as new as the cache. Without a version, the API server would first
+      // wait for its cache to catch up with etcd. That wait times out if etcd sends no progress notifications.
       const from = { resourceVersion: '0', timeoutSeconds: WATCH_SECONDS };
       const body = await client.watch(type, selection, from, silence.signal);
       announce(++this.revision);

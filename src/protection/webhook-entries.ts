@@ -8,9 +8,9 @@ import type { GuardedClaim } from './webhook/claim-guard.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
 
 /**
- * The entries that the cluster needs in the webhook's configuration. The cluster gets no entries unless the operator has the permission to
- * change the cluster's pods, because an administrator consents to the webhook by granting that permission. Returns `Keep`, which leaves the
- * entries as they are, while it is unknown whether the operator has the permission.
+ * Decides which requests about the cluster's pods the API server should send to our webhook. None are sent unless the operator has the
+ * permission to change those pods: granting that permission is how an administrator consents to the webhook. While the permission cannot be
+ * checked, the result is `Keep`, which leaves the webhook's configuration as it is.
  */
 export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   const { spec, mayChange, budgets, evictionWebhook, identities, nowMs } = evidence;
@@ -18,10 +18,9 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
-  // A safekeeper that has a successor (`spec.replace`) must not run again. `restore` keeps it from starting, but only if the webhook has
-  // told `restore` about the successor. So with `failurePolicy: Fail`, add the PersistentVolumeClaim of such a safekeeper to
-  // `awaitedClaims`. A pod that uses one of those claims cannot be created while the webhook is down, even if the pod's template already
-  // has `restore`.
+  // A safekeeper that was replaced (`spec.replace`) must never run again. `restore` keeps it from starting, but learns of the replacement
+  // only from the webhook. So with `failurePolicy: Fail`, a pod that uses the old safekeeper's claim must not be created while the webhook
+  // is down, even if its template has `restore`. Listing the claim in `awaitedClaims` has that effect.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {
@@ -42,12 +41,12 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
 }
 
 /**
- * While a safekeeper's volume is being replaced, returns the safekeeper's new PersistentVolumeClaim and the other safekeepers' nodes. Until
- * the new pod is scheduled, the webhook refuses to let the scheduler choose one of those nodes for the claim.
+ * During a volume replacement, returns the new PersistentVolumeClaim and the other safekeepers' nodes. Until the new pod is scheduled, the
+ * webhook keeps the scheduler from putting the claim's volume on one of those nodes.
  *
- * This guard has a risk: the scheduler may keep choosing a refused node, so that the pod stays `Pending`. The operator resolves that as
- * soon as a node is free, by recreating the pod with a node affinity. The command `repair --new-disk` cannot do the same, because it has
- * exited by then. So the guard applies only to replacements that the operator has started.
+ * The scheduler may keep choosing a refused node, which leaves the pod `Pending`. The operator fixes that once a node is free, by creating
+ * the pod again with a node affinity. `repair --new-disk` has exited by then, and could not fix it. So replacements by that command are not
+ * guarded in this way.
  */
 function guardedClaim(evidence: Evidence): GuardedClaim | undefined {
   const own = disksUnderWay(evidence, evidence.nowMs).find((disk) => disk === evidence.status.internal?.newDisk);

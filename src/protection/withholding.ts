@@ -51,9 +51,9 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Leave `restore` out if a pull secret seems to be missing and no pod has pulled the image. The exception is that no pod has tried the
-  // pull yet, because all pods are gone or still starting (`isUntried`). Then keep adding `restore`, unless it is left out already. The
-  // pull may still succeed, and disks are especially likely to need a refill after all pods were down.
+  // If a pull secret seems to be missing and no pod has pulled the image of `restore`, leave `restore` out of new pods. But do not start
+  // leaving it out while all pods are gone or still starting (`isUntried`). No pull has failed yet in that case, and after all pods were
+  // down, a disk is especially likely to need `restore`.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -62,11 +62,11 @@ function foresee(
 }
 
 /**
- * The operator's last eviction of a pod. Undefined once that eviction has a result, for example because the safekeeper is back.
+ * The operator's last eviction of a pod, as long as its result is not known. The result is known, for example, once the safekeeper is back.
  *
- * The evicted pod's replacement is the only pod that the operator may delete and have created again without `restore`, if `restore` keeps
- * it from starting. That is safe because the safekeeper was seen with its replicas just before the eviction. Any other pod that cannot
- * start may have an empty disk, and so must keep `restore`.
+ * If `restore` keeps the evicted pod's replacement from starting, the operator may have that pod created again without `restore`. That is
+ * safe, because the safekeeper was seen with its replicas just before the eviction. Any other pod that cannot start may have an empty disk,
+ * and so must keep `restore`.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -90,8 +90,8 @@ export function findStuck(evidence: Evidence): Stuck | undefined {
   const disk = judgeDisk(evidence, pod, Date.parse(at));
   if (disk === 'MayDiffer' || whyNotRestartable(evidence, pod) !== undefined) return undefined;
   if (cannotPullRestore(pod)) return { safekeeper, pod, reason: 'ImageNotPullable' };
-  // `restore` may have failed because the disk is empty, and on an empty disk the pod must not start without `restore`. So blame the
-  // container only if the pod still has the same disk as before the eviction.
+  // Blaming `restore` for the failure makes the operator start the pod without `restore`, which is unsafe on an empty disk. An empty disk
+  // may even be the reason for the failure. So blame `restore` only if the pod has the same disk as before the eviction.
   const message = disk === 'Same' ? describeFailure(evidence, pod) : undefined;
   return message === undefined ? undefined : { safekeeper, pod, reason: 'RestoreDoesNotRun', message: cut(message) };
 }
@@ -113,11 +113,10 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /**
- * Describes how the `restore` container has failed to run. Undefined if the container is still at work.
- *
- * Also undefined if `restore` has written its report into the container's termination message, which proves that the container can run. If
- * the safekeeper does not start after such a report, the disk is at fault, because `restore` never holds back a safekeeper whose disk is
- * intact.
+ * Describes why the `restore` container cannot run in this pod. Returns undefined if the container is not at fault:
+ * - It is still at work.
+ * - It has written its report into its termination message, which proves that it can run. If the safekeeper still does not start, the cause
+ *   is the disk, because `restore` never holds back a safekeeper whose disk is intact.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {

@@ -114,9 +114,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether applying the manifests that `check` prints would fix the finding. `Undetermined`, `ForeignBudget` and `BudgetRefused` each have
-  // several causes, and the manifests fix only some of those. For these three findings, test whether the `fix` text advises applying the
-  // manifests. The text has to be used because a status from an earlier release has no other field with that information.
+  // Whether the manifests that `check` prints would fix the finding. For `Undetermined`, `ForeignBudget` and `BudgetRefused`, that depends
+  // on the cause. So look at the finding's advice (`fix`): does it say to apply the manifests? In a status that an earlier release has
+  // written, only this text gives the answer.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&
@@ -213,7 +213,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   const operator = image === undefined ? undefined : { image, namespace: account.namespace, pullSecrets };
   const tailorings = await tailor(client, { ...evidence, operator }, signal);
   const protection = tailorings.reduce((all, { settings }) => ({ ...all, ...settings }), { ...usual?.protection });
-  // Hide the findings that the proposed spec would resolve.
+  // `check` is about to propose a SafekeeperCluster. Do not show findings that will disappear once the user applies that proposal.
   const isMended = ({ reason }: Finding) =>
     reason === 'NoRestore' ||
     (reason === 'ForeignBudget' && installation.lacksWebhook !== true) ||

@@ -7,9 +7,9 @@ import type { Pod } from '../pods/pod.ts';
 // templates, or the permissions in their namespace.
 
 /**
- * Patterns for the findings that only say that a test has not been made yet. These findings have to be recognized by their text. Their
- * `reason` is `Undetermined`, which other findings have too. No other field can be relied on, because another release of the operator may
- * have written the status.
+ * These patterns recognize findings that merely say "not tested yet", for example that no dry run has been made. Only the text identifies
+ * such a finding: its `reason`, `Undetermined`, is shared with other findings, and a status written by another release of the operator has
+ * no other reliable field.
  */
 const NO_DRY_RUN = /^The next pod of .* has not been tried yet/;
 const NO_PERMISSION = /^Allow dry runs of pods/;
@@ -29,8 +29,9 @@ export function awaitsProof({ reason, message, fix }: StoredFinding, pods: reado
 }
 
 /**
- * Whether the pod's `restore` container is of an earlier release. The container names its revision in its termination message. If there is
- * no such message, any image other than the operator's counts as outdated.
+ * Whether the pod's `restore` container is from an earlier release. When the container exits, it writes its revision number into its
+ * termination message, and that number decides. Without the message, the container counts as outdated if its image differs from the
+ * operator's.
  */
 export function isOutdated(pod: Pod, operatorImage: string): boolean {
   const report = restoreReport(pod);

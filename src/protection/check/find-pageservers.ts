@@ -39,8 +39,8 @@ function ofOneInstance(label: Label): boolean {
 }
 
 /**
- * A selector for the pageserver pods. It uses no label for which `isLeftOut` returns true. Callers leave out labels that belong to one
- * particular pageserver, because a selector with such a label would miss any pageserver that is added later.
+ * Builds a label selector for the pageserver pods, without the labels for which `isLeftOut` returns true. Callers use that to drop a label
+ * such as `app: pageserver-1`, which would make the selector miss any pageserver that is added later.
  */
 function selectorWithout(isLeftOut: (label: Label) => boolean, all: readonly Pod[]): PodSelector | undefined {
   const stripped = all.filter(runsPageserver).map((pod) => {

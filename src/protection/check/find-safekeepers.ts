@@ -33,9 +33,9 @@ export function groupSafekeepers(pods: readonly Pod[]): Pod[][] {
 }
 
 /**
- * A selector that matches `pods` and the pods that will replace them, but no other pod in `all`. Undefined if the pods' labels allow no
- * such selector. Labels from the workload's own selector are preferred, because they cannot change. The second choice is labels from the
- * workload's pod template, because replacement pods will have them too.
+ * Builds a label selector that matches `pods` and their future replacements, but no other pod in `all`. Returns undefined if that is
+ * impossible. It first tries the labels by which the pods' StatefulSet or Deployment selects them, because those labels cannot change. Then
+ * it also tries the labels of the pod template, which replacement pods will have too.
  */
 export function selectorFor(
   pods: readonly Pod[],

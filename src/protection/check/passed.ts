@@ -5,9 +5,9 @@ import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
 
 /**
- * The lines in which `check` lists the checks that have passed. `findings` must be complete: it must include the findings that the spec
- * accepts, and those that the proposed spec would resolve. A check is listed only if all the facts for that check could be read, because
- * otherwise the lack of a finding proves nothing.
+ * The lines in which `check` lists the checks that have passed. A check has passed if its facts could be read and it has produced no
+ * finding. So the caller must pass all findings, even those that are hidden from the user because the spec accepts them or the proposed
+ * spec would resolve them.
  */
 export function describePassed(view: ClusterView, findings: ReadonlyArray<Pick<StoredFinding, 'reason'>>): string[] {
   const { pods, spec } = view;

@@ -114,7 +114,10 @@ function storagePatch(pod: Pod, { spec, root }: Source): object[] {
   return changes.length === 0 ? [] : [{ op: 'test', path: `${path}/name`, value: container.name }, ...changes];
 }
 
-/** The patch that adds the ledger's ConfigMaps to the volume from which `restore` reads its roster. */
+/**
+ * The patch that lets `restore` read the ledger, the ConfigMaps with each timeline's last known position. It adds these ConfigMaps to the
+ * volume that already gives `restore` its list of peers and timelines (the roster).
+ */
 function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
   const volume = mountsLedger({ ...pod, spec }) ? undefined : rosterVolume({ ...pod, spec });
   const { name, projected, downwardAPI } = volume ?? {};

@@ -57,9 +57,9 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
 }
 
 /**
- * Whether a pod should be restarted only to test that its `restore` container can reach the other safekeepers. The test is needed until
- * some `restore` has reported that it reached another safekeeper. Containers of earlier releases never report that. The test is skipped in
- * a new cluster, where `restore` contacts no other safekeeper.
+ * Whether the operator should restart a pod just to test that `restore` can reach the other safekeepers. The test is needed until some
+ * `restore` container reports that it has reached one; containers of earlier releases never send that report. A new cluster is not tested,
+ * because without timelines `restore` contacts nobody.
  */
 export function needsProof(view: ClusterView & Pick<RolloutView, 'nowMs'>): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;

@@ -48,9 +48,9 @@ export function whyMayBeDead(view: NextPodView, pod: Pod): string | false {
 }
 
 /**
- * Why this pod could keep the pods with higher ordinals from being created again. An OrderedReady StatefulSet creates those pods only when
- * this pod is ready, so this pod's `restore` must not wait for them. `restore` never waits if the disk has replicas. If the disk is empty,
- * `restore` waits for the other safekeepers, unless the pod's roster lists all timelines of the cluster.
+ * Why restarting all pods at once could get stuck at this pod. An OrderedReady StatefulSet creates sk-1 only when sk-0 is ready, so
+ * `restore` in sk-0 must not wait for sk-1. `restore` does not wait if its disk has replicas, or if the operator's annotation on the pod
+ * (the roster) lists all timelines of the cluster. In any other case it waits for the other safekeepers.
  */
 export function whyHoldsUpOthers(view: NextPodView, pod: Pod): Objection | undefined {
   const workload = view.owners?.get(pod)?.workload;

@@ -41,8 +41,8 @@ export interface LastingBlocker extends Objection {
 }
 
 /**
- * A temporary reason against removing a pod. It has no advice for the user: either it ends by itself, or it is caused by an incident for
- * which another part of the status gives advice.
+ * A temporary reason against removing a pod, for example that another safekeeper is down. It carries no advice for the user: either the
+ * problem ends by itself, or another part of the status already says what to do.
  */
 interface PassingBlocker extends Pick<LastingBlocker, 'reason' | 'message'> {
   readonly isPassing: true;

@@ -11,22 +11,20 @@ export interface BudgetPlan {
 }
 
 /**
- * Plans the PodDisruptionBudget of a cluster's pods.
+ * Plans the PodDisruptionBudget of a cluster's pods. The budget has one of two forms:
+ * - It allows one eviction, and counts only the pods with the label `verified`: those whose safekeeper was seen with all its replicas. So a
+ *   pod that comes back ready but empty blocks further evictions, even while the operator is down.
+ * - It allows no eviction. It then selects all pods, because a pod without that label may have the only copy of some WAL.
  *
- * A pod is *verified* if its safekeeper has all its replicas. `mayLabel` is true if the caller puts the label `verified` on those pods
- * before it writes the budget.
- *
- * An *open* budget allows one eviction, and counts only verified pods. So a pod that comes back ready but empty blocks further evictions,
- * even while the operator is down. A *closed* budget allows no eviction. A closed budget selects all pods, because an unverified pod may
- * have the only copy of some WAL.
+ * `mayLabel` is true if the caller updates the label `verified` on the pods before it writes the budget.
  */
 export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | 'Keep' | 'Remove' {
   const { pods, status, name, spec } = view;
   if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'Remove';
   const { selector } = spec.source.pods;
   const good = pods.filter((pod) => !isTerminating(pod) && (isVerified(view, pod) || wasVerified(view, pod)));
-  // If the cluster cannot be scanned, leave the budget unchanged, just as if the operator were down. Do so only if each safekeeper that
-  // timelines depend on still has a pod that was seen with all its replicas.
+  // If the operator cannot scan the safekeepers, keep the PodDisruptionBudget as it is, just as if the operator were down. This requires
+  // that each safekeeper that timelines depend on still has a pod that was seen with all its replicas.
   if (status.maintenance === undefined && neededIds(view).every((id) => good.some((pod) => idOf(view, pod) === id)))
     return 'Keep';
   const heldBy = objectionToAny(view);
@@ -34,9 +32,9 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (!mayLabel && !good.every((pod) => wasVerified(view, pod)))
     return { heldBy, spec: { minAvailable: Math.max(1, good.length, pods.filter(isReady).length) - 1, selector } };
   const matchLabels = { ...selector.matchLabels, [podMarks.verified]: name };
-  // Do not count a pod that is not ready and that no timeline depends on, but only if the caller also removes that pod's label `verified`.
-  // If the label stayed, the budget would still select the pod. Once the pod was ready again, the budget would have one healthy pod more
-  // than planned, and would allow two evictions instead of one.
+  // Leave a pod out of `minAvailable` if it is not ready and no timeline depends on it. This is safe only if the caller also removes the
+  // pod's label `verified` (`mayLabel`), because the budget selects pods by that label. If the pod kept the label and became ready again,
+  // the budget would have one healthy pod more than planned, and would allow two evictions instead of one.
   const counted = mayLabel ? good.filter((pod) => !isUnreadySpare(view, pod)) : good;
   return { heldBy, spec: { minAvailable: Math.max(1, counted.length) - 1, selector: { ...selector, matchLabels } } };
 }
@@ -54,9 +52,9 @@ export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: s
 }
 
 /**
- * The number of the cluster's pods, including pods that are missing now. To block all evictions, the operator uses this number as the
- * PodDisruptionBudget's `minAvailable`. If only existing pods were counted, the return of a missing pod would allow an eviction. The number
- * also includes the missing pods of safekeepers that have a successor (`spec.replace`), because a person may start those pods again.
+ * The `minAvailable` with which the PodDisruptionBudget blocks all evictions: the number of the cluster's pods, including missing ones. For
+ * example, it is 3 even while only two of three pods exist. With 2, the return of the third pod would allow an eviction. The missing pod of
+ * a replaced safekeeper (`spec.replace`) counts too, because a person may start that pod again.
  */
 function possiblePodCount(view: ClusterView): number {
   const { identities, pods } = view;

@@ -23,8 +23,8 @@ export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
 };
 
 /**
- * The cluster's own PodDisruptionBudget, and other budgets that select the cluster's pods or use the name meant for the cluster's own
- * budget.
+ * The PodDisruptionBudgets that concern a cluster. `own` is the operator's budget. `foreign` lists the other budgets that conflict with it:
+ * they select the same pods, or have the name that the operator's budget needs.
  */
 export interface Budgets {
   readonly own: PodDisruptionBudget | undefined;

@@ -9,8 +9,8 @@ import { RESCUING } from './repair-plan.ts';
 export type NextImage = (pod: Pod) => string | undefined;
 
 /**
- * Why the pod's `restore` container has failed. Undefined if it has not failed, or if the pod's replacement would run another image of
- * `restore`, which may work.
+ * The failure that the pod's `restore` container has reported, if any. The failure is ignored if a restart would give `restore` a different
+ * image, because the new image may work.
  */
 export function failureOf(pod: Pod, nextImage: NextImage): RestoreFailure | undefined {
   const image = findRestore(pod)?.image;
@@ -18,8 +18,9 @@ export function failureOf(pod: Pod, nextImage: NextImage): RestoreFailure | unde
 }
 
 /**
- * Leaves out repairs in which `restore` would only fail in the same way again. Restarts for a rescue are never left out: in a rescue,
- * `restore` creates a new, empty replica, and does not repeat the copy that failed.
+ * Filters the list of pod restarts that are needed for repairs. It drops a restart if `restore` has already failed at that repair, and
+ * would fail in the same way again. A restart for a rescue is always kept, because `restore` then creates an empty replica instead of
+ * repeating the failed copy.
  */
 export function exceptFutile(view: ClusterView, wanted: WantedRepairs, nextImage: NextImage): WantedRepairs {
   const isFutile = (id: number, names: readonly string[]) =>

@@ -32,8 +32,8 @@ export type Purpose =
   /** The operator restarts a pod so that `restore` replaces bad replicas. Restarts for a rescue have this purpose too. */
   | 'Repair'
   /**
-   * A rescue restarts another pod, and the operator restarts this pod at the same time. The operator does so only if all timelines of this
-   * pod are already unable to commit.
+   * The operator restarts this pod together with another pod that a rescue needs restarted. That is allowed only if none of this pod's
+   * timelines can commit anyway.
    */
   | 'JoinRescue'
   /** The command `repair --all`. */
@@ -41,8 +41,8 @@ export type Purpose =
   /** A person restarts the pod with the command `repair`, or the operator is about to advise a person to restart it. */
   | 'Request'
   /**
-   * The operator deletes a pod whose safekeeper is not serving, because the pod's replacement may work. The replacement either has a newer
-   * template, or lacks the `restore` container that kept the old pod from starting.
+   * The operator deletes a broken pod, because a new pod may work. The new pod either comes from a newer template, or leaves out the
+   * `restore` container that kept the old pod from starting.
    */
   | 'Revive'
   | 'NewVolume'
@@ -77,8 +77,8 @@ type Rule = { readonly except: readonly Purpose[] } & (
 );
 
 /**
- * The kinds of pod removal whose timing is decided elsewhere: by a person, by a drain, or by the plan for a new volume (new-disk-plan.ts).
- * Some rules only choose a good moment for an automatic restart, and those rules do not apply to these removals.
+ * The pod removals that somebody else has ordered: a person, a node drain, or the code that replaces a volume (new-disk-plan.ts). They skip
+ * the rules that merely choose a good moment for one of the operator's automatic restarts.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /**
@@ -89,8 +89,9 @@ const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** The removals that are allowed even if the new pod will have no `restore` container. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /**
- * The removals that go ahead even if there is doubt that the new pod will work. Only two kinds wait until such a doubt is resolved. `Adopt`
- * (a restart that adds `restore`) waits because postponing it does no harm. `RestartAll` waits because it leaves no safekeeper running.
+ * The pod removals that go ahead even if it is uncertain whether the new pod will work. Only two kinds are not in this list. A restart that
+ * adds `restore` (`Adopt`) can be postponed without harm. A restart of all pods (`RestartAll`) is too risky, because it leaves no
+ * safekeeper running.
  */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */

@@ -37,8 +37,10 @@ export async function readGuardPolicy(
 
 /**
  * The admission policy that keeps StatefulSets and ReplicaSets from deleting pods with the label `guarded`, so that the operator can
- * replace those pods one at a time. The policy applies only while the operator's service account may evict those pods, and may update
- * Leases in its own namespace. So if the policy is left over after the operator was uninstalled, it blocks nothing.
+ * replace those pods one at a time.
+ *
+ * If the policy is left over after the operator was uninstalled, it must block nothing. So it applies only while the operator's service
+ * account still has two permissions: to evict those pods, and to update Leases in the operator's namespace.
  */
 export function guardPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const operator = `authorizer.serviceAccount('${account.namespace}', '${account.name}')`;
@@ -69,11 +71,11 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
  * The admission policy that lets the operator create pods only in dry runs, a limit that RBAC cannot express. The policy applies to the
  * operator's service account, and to any other service account that has the operator's role.
  *
- * A policy can test permissions, but not roles. So the policy recognizes the operator's role by a marker: the permission to update a
- * SafekeeperCluster named `ONLY-DRY-RUN`. No object can have that name, so this permission gives no real access. Anybody who may deploy the
- * operator may also grant this permission.
+ * A policy cannot ask which role an account has, only which permissions. So the operator's role contains a dummy permission by which the
+ * policy recognizes it: to update a SafekeeperCluster named `ONLY-DRY-RUN`. That name is invalid, so the permission gives no real access.
+ * Anybody who may deploy the operator may also grant this permission.
  *
- * A CEL expression must not test more than two permissions. A third test exceeds the API server's cost limit, and the pod is refused.
+ * Test at most two permissions in one CEL expression. A third test exceeds the API server's cost limit, and the pod is refused.
  */
 export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const clusters = "authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace)";

@@ -13,10 +13,12 @@ import { needsGuard, type RolloutState } from './rollout-state.ts';
 export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
 /**
- * The labels and annotations that a pod should have. A pod gets the label `verified` once its safekeeper has all its replicas. The pod
- * keeps the label until the safekeeper's process ends. If a replica goes bad in the meantime, the label stays, and the operator blocks
- * evictions by changing the PodDisruptionBudget instead. There is one other case in which a pod loses the label: the pod is not ready, and
- * no timeline depends on its safekeeper.
+ * The labels and annotations that a pod should have. A pod gets the label `verified` once its safekeeper has all its replicas. It loses the
+ * label in two cases:
+ * - The safekeeper's process ends.
+ * - The pod is not ready, and no timeline depends on its safekeeper.
+ *
+ * If a replica goes bad, the label stays. The operator then blocks evictions by changing the PodDisruptionBudget.
  */
 export function marksFor(
   view: ClusterView,

@@ -32,8 +32,9 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (!keepsDisk && lacksQuorum)
     return "some timelines have no majority, and this safekeeper's disk may have their last copy";
-  // Wait for the other safekeepers to be verified (seen with all their replicas) only if this safekeeper is verified itself. Otherwise two
-  // safekeepers with bad replicas would wait for each other's repair, even if they have no timeline in common.
+  // A safekeeper that has all its replicas (`isVerified`) may stop only after the others were seen with all of theirs. A safekeeper with a
+  // bad replica is exempt from this rule. Without the exemption, two safekeepers with bad replicas would each wait for the other's repair,
+  // even if they have no timeline in common.
   return objection(view, id, isVerified(view, pod));
 }
 
@@ -63,8 +64,8 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
 }
 
 /**
- * Whether this safekeeper's disk may hold timelines although the operator knows of no timeline in the cluster. If the operator has never
- * been able to read this safekeeper, then finding all other safekeepers empty does not prove that the cluster is empty.
+ * Whether this safekeeper's disk may hold the cluster's only timelines. For example, safekeepers 1 and 2 are empty, and the operator has
+ * never been able to read safekeeper 3. The cluster then looks empty, but safekeeper 3 may have timelines.
  */
 export function mayHaveAllTimelines({ status, identities }: ClusterView, id: number | undefined): boolean {
   const isUnread = status.safekeepers?.find((each) => each.id === id)?.timelines === undefined;
@@ -74,9 +75,9 @@ export function mayHaveAllTimelines({ status, identities }: ClusterView, id: num
 }
 
 /**
- * Whether the status shows that the safekeeper has ever responded. If not, its disk may have timelines of which the operator knows nothing.
- * This function does not rely on `hadTimelines` in the safekeeper's identity. That field is set even without a response, when a person
- * writes the safekeeper's id into a pod annotation.
+ * Whether the status shows that the safekeeper has ever responded. If it never has, its disk may hold timelines that the operator does not
+ * know. The field `hadTimelines` would be no proof of a response, because it is also set when a person writes the safekeeper's id into a
+ * pod annotation.
  */
 export function wasEverRead({ status, identities }: ClusterView, id: number): boolean {
   return (
@@ -125,7 +126,8 @@ export function absentIds(view: ClusterView, id: number | undefined): number[] {
 }
 
 function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Pod) => boolean): number[] {
-  // While the operator restarts a safekeeper, assume that timelines depend on it, even if a person has declared it gone.
+  // A safekeeper that is being restarted for a repair counts as one that timelines depend on. That holds even if a person has declared it
+  // gone for good (`rescue --gone`).
   const repair = view.status.protection?.repair;
   const restarted = repair !== undefined && isUnderWay(repair) ? [repair.safekeeper] : [];
   return [...new Set([...neededIds(view), ...restarted])].filter(

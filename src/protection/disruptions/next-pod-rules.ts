@@ -79,9 +79,9 @@ export function whyNoRestore(view: NextPodView, pod: Pod): { message: string; ad
 }
 
 /**
- * Holds a restart back until the operator has attempted a dry run of the new pod. A failed attempt counts too, so that restarts go on if
- * the operator lacks the permission for dry runs. The permission can be missing if somebody has upgraded the operator's image, but not the
- * operator's RBAC rules.
+ * Delays a pod's restart until the operator has attempted a dry run of creating the new pod. The attempt need not succeed. If it had to,
+ * all restarts would stop when the operator lacks the permission for dry runs, for example after somebody upgraded the operator's image but
+ * not its RBAC rules.
  */
 export function whyUntried(view: NextPodView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

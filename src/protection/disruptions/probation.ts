@@ -9,8 +9,8 @@ import type { WantedRepairs } from '../scanned-cluster.ts';
 const PROBATION_MS = 60_000;
 
 /**
- * Removes the safekeepers that were just repaired from the list of wanted repairs. It is too early to tell whether their repair has failed:
- * after a hollow replica is replaced by a copy, the copy counts as hollow too, until the compute has brought it up to date.
+ * Keeps a safekeeper that was just repaired from being restarted again at once. Its freshly copied replica still looks as if it had lost
+ * WAL (is *hollow*) until the compute has brought it up to date. So it is too early to tell whether the repair has failed.
  */
 export function exceptOnProbation(view: ClusterView, wanted: WantedRepairs, nowMs: number): WantedRepairs {
   const isOnProbation = (id: number, names: readonly string[]) => {

@@ -18,20 +18,19 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /**
- * How long a repair waits for the restarted safekeeper to respond, if a person had earlier declared that safekeeper gone (`rescue --gone`).
- * This case arises when the safekeeper comes back in spite of the declaration, and then needs a repair. If it does not respond within this
- * time after the restart was decided, the repair stops waiting for it.
+ * A safekeeper that a person has declared gone for good (`rescue --gone`) may come back after all, and then need a restart for a repair.
+ * The repair waits this long for such a safekeeper to respond again, counted from the decision to restart it.
  */
 const GONE_AGAIN_MS = 2 * 60_000;
 /**
- * How long a repair waits for a safekeeper that was declared gone, if the pod's `restore` container responds. The wait is longer than
- * `GONE_AGAIN_MS`, because `restore` may be copying timelines.
+ * How long a repair waits for a restarted safekeeper that was declared gone for good (`rescue --gone`), if the pod's `restore` container
+ * responds. `restore` may be copying timelines, so this wait is longer than the normal one, `GONE_AGAIN_MS`.
  */
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
 /**
- * A rescue may restart one safekeeper this many times without a delay in between. That many restarts are needed when a rescue passes WAL
- * from remote storage to the pageserver.
+ * The operator normally pauses between two restarts of the same safekeeper. A rescue may make this many restarts without a pause, because
+ * it needs that many to pass WAL from remote storage to the pageserver.
  */
 const RESCUE_RESTARTS = 4;
 export const RESCUING = 'Rescuing';
@@ -42,9 +41,9 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * Limits the restarts of a safekeeper that crashes or has a stuck replica (`GUESSES`). After a repair, the safekeeper's next restart is
- * normally delayed only if it is for the same timelines. But once this many restarts for one of those two causes have not helped, every
- * further restart for that cause is delayed, even if it is for other timelines.
+ * How many useless restarts the operator tries for a safekeeper that crashes or has a stuck replica. Below this number, the operator delays
+ * a restart only if it is for the same timelines as the last one. From this number on, it delays every restart for the same cause,
+ * whichever timelines are affected.
  */
 const GUESSES_MAX = 2;
 
@@ -79,8 +78,8 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
     const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
     const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
     if (!isBack && !crashesAgain && isAwaited(view, last)) return result(last);
-    // If other safekeepers were down, end the repair without delaying the next attempt. This attempt says nothing about whether the repair
-    // can work, because `restore` could not copy from those safekeepers.
+    // If other safekeepers are down, `restore` could not copy from them, so this attempt does not show whether the repair can work. End the
+    // attempt, and allow the next one without the usual delay.
     if (absentIds(view, safekeeper).length > 0) return result(ended);
     const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
     const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
@@ -106,8 +105,9 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
 }
 
 /**
- * Whether the repair should keep waiting for the restarted safekeeper to come back. For a limited time, the repair waits even for a
- * safekeeper that a person has declared gone, because the restart may be the only reason why that safekeeper does not respond.
+ * Whether the repair should keep waiting for the restarted safekeeper to come back. It waits as long as timelines depend on that
+ * safekeeper. If a person has declared the safekeeper gone for good (`rescue --gone`), the repair still waits for a limited time,
+ * because the safekeeper may simply not have finished restarting.
  */
 function isAwaited(view: GateView, { safekeeper }: Repair): boolean {
   const isGone = view.status.maintenance?.gone?.includes(safekeeper) === true;
@@ -153,13 +153,13 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
     if (result === 'Succeeded' || isStepOfRescue(backoff)) return backoff;
     if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
       return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };
-    // The safekeeper still has its problem after the restart. Conclude that the restart changed nothing (`Unchanged`) only when the delay
-    // before the next restart has ended, because until then a compute may still reconnect.
+    // The safekeeper still has its problem after the restart, but a compute may yet reconnect and end that problem. So wait until the pause
+    // after the restart is over (`until`), and only then record that the restart did not help (`Unchanged`).
     return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
   }
   if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;
-  // The pod looks healthy now, but its last restart did not help, so keep delaying the next restart. The problem may only be hidden: a
-  // compute that could not reach this safekeeper may be suspended now, and fail again when it resumes.
+  // The last restart did not help (`Unchanged`). Keep delaying the next restart, even though the pod looks healthy now. For example, a
+  // compute that could not reach this safekeeper may merely be suspended, and fail again when it resumes.
   if (result === 'Unchanged') return { ...backoff, until: until ?? formatTimestamp(nowMs + PAUSE_MAX_MS) };
   return { ...backoff, result: result ?? 'Succeeded' };
 }

@@ -9,8 +9,8 @@ import { RESCUING } from './repair-plan.ts';
 const RECENT_MS = 10 * 60_000;
 
 /**
- * The other pods that are deleted together with `first`, the pod that a rescue restarts. The cluster's status does not store which pods
- * these are. If one of them is not deleted, for example because the operator crashes, that pod gets a repair of its own later.
+ * When a rescue restarts the pod `first`, it may restart other pods at the same time. Returns those other pods. The list is not stored in
+ * the status. If one of them is not deleted, for example because the operator crashes, that pod is restarted later, on its own.
  */
 export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod): Pod[] {
   const ids = wanted.get(idOf(view, first) ?? NaN)?.together ?? [];
@@ -25,8 +25,8 @@ export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod):
 }
 
 /**
- * Whether a rescue has recently restarted this pod. If so, the pod is not restarted together with another pod: pods that were restarted
- * together may have failed to reach each other at their start, and would fail in the same way again.
+ * Whether a rescue has recently restarted this pod. Such a pod is left out of the next joint restart of several pods. The earlier restart
+ * may have failed because pods that started together could not reach each other, and that would happen again.
  */
 function wasJustRestarted(view: ClusterView & Pick<GateView, 'nowMs'>, pod: Pod): boolean {
   return (view.status.protection?.history ?? []).some(

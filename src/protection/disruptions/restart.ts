@@ -17,8 +17,8 @@ export interface Restart {
 }
 
 /**
- * Returns the restart with `heldBy` set to the first reason against removing the pod now. If there is no such reason, `heldBy` stays as it
- * was.
+ * Checks whether the pod may be removed now. If something forbids that, the returned restart has the first such reason in `heldBy`, and
+ * must wait. Otherwise `heldBy` is unchanged.
  */
 export function gated(view: GateView, restart: Restart): Restart {
   return { ...restart, heldBy: blockersOf(view, restart.pod, restart.purpose)[0]?.message ?? restart.heldBy };

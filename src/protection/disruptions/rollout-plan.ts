@@ -35,8 +35,8 @@ export function planRollout(view: RolloutView): Restart | undefined {
   const isUpdated = (pod: Pod) => ['Current', 'Unproven'].includes(rolloutStates.get(pod) ?? '');
   const isUpdateFailing = (pod: Pod) =>
     pods.some((other) => !isReady(other) && isUpdated(other) && workloadOf(other)?.name === workloadOf(pod)?.name);
-  // Delete a broken outdated pod first, because the new template may repair it. The workload's controller would never get to that pod: it
-  // deletes pods in a fixed order, and our admission policy for rollouts refuses the deletion of the healthy pods that come first.
+  // Start the rollout with a broken pod, because the new template may fix it. The StatefulSet or ReplicaSet would never reach that pod by
+  // itself. It deletes pods in a fixed order, and gets stuck at the first healthy pod, whose deletion our admission policy refuses.
   const broken = outdated.find(
     (pod) => isBroken(view, pod) && !isUpdateFailing(pod) && !comesBackOutdated(pod, owners, rolloutStates),
   );
@@ -45,9 +45,9 @@ export function planRollout(view: RolloutView): Restart | undefined {
       kind: 'Delete',
       cause: 'Rollout',
       pod: broken,
-      // The purpose selects the checks that gate.ts makes before the deletion. With `Rollout`, the pod is deleted only if its replacement
-      // can start, whereas `Revive` skips that check. Use `Rollout` for a ready pod, because such a pod may still serve computes, even if
-      // it did not respond to the operator's last scan.
+      // `purpose` selects the safety checks before the deletion (gate.ts). A ready pod may still serve computes, even if it missed the
+      // operator's last scan. So it gets `Rollout`, which checks that the new pod can start. A pod that is not ready gets `Revive`, which
+      // skips that check.
       purpose: isReady(broken) ? 'Rollout' : 'Revive',
     });
   const pod = outdated.find(isReady);

@@ -19,8 +19,9 @@ export type RolloutState =
    */
   | 'Surging'
   /**
-   * The pod's StatefulSet has a broken pod that it would create again from the old template (see `comesBackOutdated`). With
-   * `guardRollouts`, the rollout would wait for that broken pod for ever. The operator therefore leaves this rollout to Kubernetes.
+   * The rollout is stuck: the pod's StatefulSet has a broken pod, and deleting that pod would only bring it back with the old template (see
+   * `comesBackOutdated`). The operator would wait for the broken pod for ever, so it leaves this rollout to Kubernetes, even with
+   * `guardRollouts`.
    */
   | 'Deadlocked';
 
@@ -50,9 +51,9 @@ export function rolloutStatesOf(pods: readonly Pod[], owners: Owners, nowMs: num
 }
 
 /**
- * Whether the StatefulSet would create this pod again from the old template. That can happen if the StatefulSet's `updateStrategy` has the
- * type `RollingUpdate` but no `rollingUpdate` block. While N outdated pods are left, Kubernetes then uses the old template for the N lowest
- * ordinals.
+ * Whether the StatefulSet would create this pod again from the old template. That can happen if its `updateStrategy` has the type
+ * `RollingUpdate` but no `rollingUpdate` block. Kubernetes then assumes that the outdated pods are those with the lowest ordinals. For
+ * example, if sk-0, sk-1 and sk-2 are outdated and sk-0 is deleted, sk-0 comes back outdated.
  */
 export function comesBackOutdated(pod: Pod, owners: Owners, states: RolloutStates): boolean {
   const workload = owners.get(pod)?.workload;

@@ -9,15 +9,15 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 // same moment.
 
 /**
- * How long the lock on removing pods stays valid. The lock must last until the API server has accepted the pod's deletion, and other
- * admission webhooks can delay a deletion by this long.
+ * How long the lock that lets only one safekeeper pod stop at a time stays valid. It must last until the API server has accepted the pod's
+ * deletion, and other admission webhooks can delay a deletion by this long.
  */
 const TURN_MS = 30_000;
 
 /**
- * Reads the lock on removing pods, if it is stored in this pod's annotation. Returns the UIDs of the pods that the lock's holder may
- * remove: first the pod for which the lock was taken, then any pods that are deleted with it. The pod that stores the lock need not be one
- * of them. Empty if the annotation is missing or has expired.
+ * Reads the lock that a caller must take before it removes a safekeeper pod. The lock is an annotation on one of the cluster's pods, which
+ * need not be the pod to remove. Returns the UIDs of the pods that may be removed under the lock: the main pod first, then any pods that
+ * are deleted with it. Empty if the given pod has no such annotation, or if the lock has expired.
  */
 export function turnOn({ metadata }: Pod, nowMs: number): string[] {
   const [uid = '', at = '', ...companions] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];

@@ -118,8 +118,8 @@ function checkIds(evidence: Evidence): Finding[] {
 }
 
 /**
- * Reports a workload that lacks a pod because the API server refuses to create that pod. If the pod was already gone when the operator was
- * installed, the operator has never seen the pod's safekeeper. No other check would then notice that a safekeeper is missing.
+ * Reports a StatefulSet or Deployment that has too few pods because the API server refuses to create one. This is the only check that
+ * notices a safekeeper whose pod has been missing since before the operator was installed.
  */
 function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
   const isRefused = (pod: Pod) => rehearsalOf(evidence, pod)?.admission?.kind === 'PodRefused';
@@ -174,10 +174,10 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
  */
 function checkAbsence(evidence: Evidence): Finding[] {
   const { pods, spec, status, restarting } = evidence;
-  // A planned restart of a pod must not change the condition `Protected`, in either direction:
-  // - If the cluster had no findings, ignore the restarting safekeeper, so that the cluster stays protected.
-  // - If the cluster had findings, report the restarting safekeeper as absent. The earlier findings may be about the deleted pod, and
-  //   disappear with it. Without this report, the cluster would then look protected until the pod is back.
+  // A planned restart of a pod must not change the condition `Protected`:
+  // - If the cluster was protected, ignore that the restarting safekeeper is absent.
+  // - If the cluster was not protected, report the absence. The finding that made it unprotected may be about the deleted pod, and vanish
+  //   with that pod. Without this report, the cluster would look protected until the pod is back.
   const excused = status.protection?.findings.length === 0 ? restarting : undefined;
   const ids = neededIds(evidence).filter((id) => id !== excused);
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);

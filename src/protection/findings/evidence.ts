@@ -32,8 +32,8 @@ export interface Evidence extends RolloutView {
   /** Whether the webhook is registered to add `restore` to this cluster's pods, and if not, why. */
   readonly registration?: Registration | undefined;
   /**
-   * Whether the API server asks our webhook about evictions. Absent if the operator's own PodDisruptionBudget guards evictions, because the
-   * webhook then need not check evictions.
+   * Whether the API server asks our webhook before it evicts a pod. Set only if the operator cannot use its own PodDisruptionBudget, so
+   * that the webhook has to guard evictions instead.
    */
   readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly certificateExpiresAtMs?: number | undefined;

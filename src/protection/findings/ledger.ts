@@ -10,9 +10,9 @@ import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 const READING_REVISION = 2;
 
 /**
- * Reports pods whose `restore` cannot read the ledger, the ConfigMaps with each timeline's last known position. In a cluster with few
- * timelines `restore` does not need the ledger, because the pod's roster annotation has all positions. In a larger cluster, `restore` needs
- * the ledger to notice that a volume was rolled back to a snapshot, and to keep the outdated replicas on that volume from voting.
+ * Reports pods whose `restore` cannot read the ledger, the ConfigMaps with each timeline's last known WAL position. `restore` needs these
+ * positions to notice that a volume was rolled back to a snapshot, and to keep that volume's outdated replicas from voting. Nothing is
+ * reported in a cluster with few timelines, because there all positions fit into an annotation of the pod.
  */
 export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
   if ((status.timelines?.total ?? 0) <= NAMED_TIMELINES_MAX || !pods.some(readsRoster)) return [];

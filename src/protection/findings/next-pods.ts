@@ -322,9 +322,8 @@ function checkNetwork(evidence: Evidence): Finding[] {
 }
 
 /**
- * The pods that are not on a dead node. A problem that `restore` has reported on a dead node is ignored, because `restore` cannot run there
- * again to show that the problem is fixed. A finding about that problem would last for ever, and keep the safekeeper from getting a new
- * volume.
+ * The pods that are not on a dead node. Only for these pods do the problems of `restore` become findings. On a dead node, `restore` can
+ * never run again to show that a problem is fixed. The finding would stay for ever, and keep the safekeeper from getting a new volume.
  */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =

@@ -6,13 +6,13 @@ import type { Evidence } from './evidence.ts';
 import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
 /**
- * Reports `restore` containers from before release 0.2.0 in an OrderedReady StatefulSet. Such a container ignores the roster's field
- * `startsLater`, which marks the pods with higher ordinals, and so would wait for those pods. That is a deadlock, because the StatefulSet
- * creates those pods only after the waiting pod is ready.
+ * Reports `restore` containers from before release 0.2.0 that could deadlock an OrderedReady StatefulSet. On an empty disk, such a
+ * `restore` in sk-0 waits for sk-1, but the StatefulSet creates sk-1 only after sk-0 is ready. Newer releases avoid this, because they read
+ * the operator's hint `startsLater`.
  *
- * The operator could avoid the wait by saying in the roster that the later pods have no timelines. But `restore` of release 0.1.0 would
- * then start the safekeeper on an empty disk without sealing its replicas. `restore` of release 0.1.1 does not have that fault, but the
- * operator cannot tell the two releases apart.
+ * The operator could end the wait by telling the old `restore` that sk-1 has no timelines. That would be safe with release 0.1.1. But
+ * release 0.1.0 would start the safekeeper on the empty disk without seals, the placeholders that keep computes from creating empty
+ * replicas. The operator cannot tell these two releases apart.
  */
 export function checkOrderedStart({ pods, owners, identities }: Evidence): Finding[] {
   const wouldWait = (pod: Pod) => {

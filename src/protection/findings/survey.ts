@@ -14,8 +14,8 @@ export interface Survey {
     /** The timeline for which a copy would have to transfer the most WAL segments. */
     readonly longest: { readonly name: string; readonly segments: number };
     /**
-     * The first timeline whose replicas could not be restored if they were lost. Such a timeline has no membership generations, so only
-     * `restore` could bring its replicas back. But `restore` cannot read the WAL of the timeline's Postgres version.
+     * The first timeline that uses a Postgres version whose WAL `restore` cannot read, and that has no membership generations. A lost
+     * replica of this timeline could not be restored, because without generations only `restore` can do that.
      */
     readonly unreadable?: { readonly name: string; readonly pgVersion: number } | undefined;
   };

@@ -24,8 +24,8 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
     nowMs - (readinessChangedAtMs(pod) || Date.parse(pod.metadata.creationTimestamp ?? '')) >= DOWN_MS_MIN;
   const down = pods.filter((each) => isDown(each) && identities.every(({ id }) => id !== idOf(evidence, each)));
   if (down.length === 0 || status.conditions === undefined) return [];
-  // In a new cluster, report the pods only if one of them is waiting for the node that has its volume. That volume already exists, and may
-  // hold timelines that the operator has never seen.
+  // If the cluster seems to be new, report the pods only if one of them is waiting for the node that has its volume. That volume may hold
+  // timelines that the operator has never seen, so the cluster may not be new after all.
   if (isNewCluster(evidence) && !down.some(isPinned)) return [];
   const shown = down.slice(0, PODS_SHOWN);
   const message = shown.map(

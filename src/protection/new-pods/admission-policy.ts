@@ -52,7 +52,8 @@ export async function findPolicyVersion(client: Pick<KubeClient, 'text'>, signal
 }
 
 /**
- * Writes this cluster's expressions into the admission policy, which all clusters share. The other clusters' expressions stay as they are.
+ * Updates the MutatingAdmissionPolicy that adds `restore` to new pods. All clusters share this policy, which has one CEL expression for
+ * each safekeeper. Only the expressions of the given cluster are changed.
  */
 export async function writePolicy(
   client: Client,

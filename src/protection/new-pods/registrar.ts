@@ -60,9 +60,9 @@ export class Registrar {
   }
 
   /**
-   * The object that should own the cluster's PodDisruptionBudget: the webhook's configuration, or else the operator's namespace. Kubernetes
-   * then deletes the budget when the operator is uninstalled. The owner is looked up again whenever the budget was deleted or created,
-   * because the budget may have vanished together with its previous owner.
+   * The Kubernetes owner for the cluster's PodDisruptionBudget: the MutatingWebhookConfiguration, or else the operator's namespace. With
+   * either owner, Kubernetes deletes the budget when the operator is uninstalled. The owner is cached, and read again whenever the budget
+   * disappears or appears, because a vanished budget may mean that its owner was deleted.
    */
   async ownerFor({ signal }: Round, { budgets, mayChange, registration }: Evidence) {
     const { client, webhook } = this.options;
@@ -130,9 +130,9 @@ export async function unregister(
   cluster: Required<ObjectName>,
   signal: AbortSignal,
 ): Promise<void> {
-  // Clean up the admission policy first, and the webhook's configuration last. The order matters if the operator crashes in between. After
-  // a restart, the operator looks for deleted clusters in the webhook's configuration, but not in the policy. So the cluster's entries must
-  // stay in that configuration until the policy is cleaned up.
+  // Remove the cluster from the admission policy first, and from the webhook's configuration last. If the operator crashes in between, it
+  // finds the cluster in the webhook's configuration after its restart, and repeats the cleanup. It does not search the policy for deleted
+  // clusters, so the opposite order could leave entries there for ever.
   await unlessForbidden(
     updatePolicy(client, webhook, await findPolicyVersion(client, signal), cluster, new Map(), signal),
   );

@@ -19,8 +19,8 @@ import { addTo, Computed, equals, HAS_RESTORE, hasLabels, literal, some } from '
 // runs.
 
 /**
- * The admission policy's expression for each safekeeper id. The value `Keep` leaves the safekeeper's current expression in the policy
- * unchanged, for example because the safekeeper has no pod during a shutdown.
+ * For each safekeeper id, the CEL expression with which the admission policy adds `restore` to that safekeeper's new pod. The value `Keep`
+ * means "leave the stored expression as it is". It is used, for example, while the safekeeper has no pod during a shutdown.
  */
 export type StandingInjections = ReadonlyMap<number, string>;
 

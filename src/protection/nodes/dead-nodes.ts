@@ -194,9 +194,9 @@ export class DeadNodes {
   }
 
   /**
-   * Plans a step of a volume replacement again with fresh facts, just before the step is carried out. The step is dropped unless the API
-   * server has already stored the decision to replace the volume (`status.internal.newDisk`). This ensures that the webhook and any other
-   * instance of the operator, which read the stored status, act on the same decision.
+   * Checks a step of a volume replacement once more with fresh facts, just before the step is carried out. Returns undefined if the step
+   * must not run now. One condition is that the API server has stored the decision to replace the volume (`status.internal.newDisk`), so
+   * that the webhook and any other instance of the operator see the same decision.
    */
   private async confirm(turn: Turn, step: DiskWrite): Promise<DiskWrite | undefined> {
     const { client } = this.options;
@@ -308,9 +308,9 @@ function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutc
 }
 
 /**
- * The value of `status.internal.newDisk` after this step. That field stores the decision to replace a safekeeper's volume. The decision
- * stays stored after the replacement has finished, because the limit of one replacement an hour counts from the time of the decision. If
- * the replacement is refused before anything was deleted, the decision is removed, and so does not count toward that limit.
+ * The new value of `status.internal.newDisk`, the operator's last decision to replace a volume. The operator replaces at most one volume an
+ * hour, counted from that decision. So the decision is kept after the replacement has finished. It is removed if the replacement is refused
+ * before anything was deleted, because such an attempt should not count.
  */
 function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
   const { decided, nowMs } = facts;

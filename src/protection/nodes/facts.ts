@@ -47,8 +47,8 @@ export interface Surroundings {
   readonly candidates: readonly Node[];
   readonly neighbours: readonly Pod[];
   /**
-   * Pods that `ClusterView` leaves out, but that may still use a claim and so block its deletion. `ended` has the safekeeper pods that have
-   * ended, and `foreign` has the pods of the namespace that do not belong to this cluster.
+   * Further pods that may use a PersistentVolumeClaim, and so block its deletion. `ended` has this cluster's pods in the phase Succeeded or
+   * Failed. `foreign` has the namespace's pods that do not belong to this cluster. Neither kind is in `ClusterView.pods`.
    */
   readonly ended: readonly Pod[];
   readonly foreign: readonly Pod[];
@@ -59,9 +59,8 @@ export interface Surroundings {
 /** All facts on which the replacement of one safekeeper's volume is decided. */
 export interface DiskFacts extends Surroundings {
   /**
-   * The cluster and its pods. The caller must read the pods from the API server first, and `claim` afterwards. The old and the new claim
-   * have the same name. In the other order, a pod that already runs on the new claim could be mistaken for a pod that still uses the old
-   * claim, and be deleted.
+   * The cluster and its pods. Read the pods from the API server before reading `claim`. If the claim were read first, it could be replaced
+   * between the two reads by a new claim of the same name. A pod on the new claim would then seem to use the old one, and be deleted.
    */
   readonly view: ClusterView;
   readonly id: number;
@@ -73,9 +72,10 @@ export interface DiskFacts extends Surroundings {
   /** Why the safekeeper's replacement pod would not get a working `restore`, as far as the caller can tell. */
   readonly nextPodProblem: string | undefined;
   /**
-   * The limits that apply when the operator replaces the volume by itself. Absent when a person runs `repair --new-disk`. Unlike the
-   * operator, that command does not wait for the safekeeper's node to return. It can also put a majority of the safekeepers on one node or
-   * in one zone, if `acceptedFindings` allows that.
+   * Set if the operator replaces the volume by itself, and absent if a person runs `repair --new-disk`. The command has fewer limits than
+   * the operator:
+   * - It does not wait for the safekeeper's node to return.
+   * - It can put a majority of the safekeepers on one node or in one zone, if `acceptedFindings` allows that.
    */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
   /** Set if a person has agreed to discard the disk, although it may have the last copy of some commits. */

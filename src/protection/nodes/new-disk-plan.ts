@@ -63,9 +63,9 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   if (decided === undefined) return decide(facts);
   if (claim === undefined || claim.metadata.uid !== decided.claimUid) return finish(facts, decided);
   const isIntact = claim.metadata.deletionTimestamp === undefined;
-  // If the safekeeper is back but its claim is already being deleted, go on with the replacement. The deletion cannot be undone: Kubernetes
-  // completes it as soon as the pod ends. If the operator stopped here, the safekeeper would lose its disk at its next restart, at an
-  // unforeseeable time. It is safer to evict the pod as soon as the PodDisruptionBudget allows.
+  // If the safekeeper comes back after the deletion of its claim has begun, finish the replacement anyway. The deletion cannot be undone:
+  // Kubernetes completes it as soon as the pod ends. So the safekeeper will lose its disk in any case. It is safer to evict the pod when
+  // the PodDisruptionBudget allows than to lose the disk at some unplanned restart.
   const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
   const objection = alive ?? whyNeeded(facts) ?? objectionOf(isIntact ? whyNotNow(facts, claim) : undefined);
   if (objection !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', ...objection };
@@ -112,8 +112,9 @@ function decide(facts: DiskFacts): DiskStep {
  */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
-  // On a cordoned node, the delay begins with the outage, because the kubelet has confirmed that the safekeeper's process has ended. On any
-  // other node, the delay begins only once the safekeeper shows no sign of life (`silentSince`).
+  // The delay counts from the time at which the safekeeper is known to have stopped. On a cordoned node, that is the start of the outage,
+  // because the kubelet has confirmed the end of the process. On any other node, it is the time since which the safekeeper has shown no
+  // sign of life (`silentSince`).
   const endedAt = outage?.state === 'Cordoned' ? outage.since : outage?.silentSince;
   const dueMs = Date.parse(endedAt ?? '') + delayMs;
   return outage?.backSince === undefined
@@ -136,10 +137,11 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
 }
 
 /**
- * The next step while the new pod is not scheduled. Usually the step is to wait. But `placeByNames` may find that the pod needs a node
- * affinity that names the nodes to avoid, instead of a topology spread constraint. The step then stores that change in the decision. The
- * pending pod lacks the affinity, so a later step deletes the pod. The workload then creates a new pod, to which the webhook adds the
- * affinity.
+ * The next step of a volume replacement while the new pod is not scheduled. Usually the step is to wait.
+ *
+ * The exception is that the scheduler may keep choosing another safekeeper's node for the pod (see `placeByNames`). The step then stores a
+ * list of nodes to avoid. A later step deletes the pending pod, and the webhook gives the next pod a node affinity that excludes those
+ * nodes.
  */
 function awaitNode(facts: DiskFacts, claim: Claim, decided: NewDisk): DiskStep {
   const placement = facts.operator === undefined ? undefined : placeByNames(facts, claim, decided);
@@ -165,9 +167,9 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
 }
 
 /**
- * Why the replacement has to wait: another safekeeper has just got a new volume, and its new pod is not scheduled yet. The nodes that a new
- * pod must avoid are fixed when that pod is created. They cannot include the future node of an unscheduled pod, so the two new pods could
- * end up on the same node.
+ * Why the volume replacement has to wait: another safekeeper has just got a new volume, and its pod has no node yet. Each new pod is told
+ * at its creation which nodes to avoid. While the other pod's node is unknown, that list cannot include it, so both pods could end up on
+ * the same node.
  */
 function whyNotYet(facts: DiskFacts): string | undefined {
   const others = disksUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== facts.id);
@@ -188,8 +190,8 @@ function whyNeeded({ view, id, decided, acceptsLoss, nextPodProblem, nowMs }: Di
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
-  // `blockersOf` (gate.ts) also checks whether timelines need the disk, and whether the new pod would be refilled. This function repeats
-  // both checks, because `blockersOf` needs an existing pod, and the safekeeper may have none.
+  // Check here whether timelines need the disk, and whether `restore` would refill the new disk. The call of `blockersOf` above makes the
+  // same two checks, but it is skipped while the safekeeper has no pod.
   return (
     objectionOf(purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined, 'Indispensable') ??
     objectionOf(nextPodProblem) ??
@@ -240,7 +242,8 @@ function objectionOf(why: string | undefined, reason?: Objection['reason']): Obj
 }
 
 /**
- * Why the old claim must not be deleted after all: a precondition of the replacement held at the time of the decision, but no longer holds.
+ * Checks the conditions for a volume replacement again, between the decision and the deletion of the old claim. Returns the reason if one
+ * of them no longer holds.
  */
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
   // Check that the new pod can be scheduled on some node. Skip this check while the safekeeper has no pod, because the new pod's spec is
@@ -274,12 +277,12 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 }
 
 /**
- * Whether an upgrade of the nodes is waiting for this safekeeper. All of the following must hold:
- * - This safekeeper's node was drained. This alone does not prove an upgrade: the node may be under maintenance, and the pod may return to
- *   it.
- * - Another safekeeper's node is cordoned too. The drain of that second node waits until this safekeeper runs again, and after a timeout
- *   may remove the other safekeeper's pod despite the PodDisruptionBudget.
- * - There is a new node, or an autoscaler that can add a node. This condition distinguishes an upgrade from maintenance on two nodes.
+ * Whether an upgrade of the Kubernetes nodes is stuck until this safekeeper runs again. That is assumed if all of the following hold:
+ * - This safekeeper's node was drained.
+ * - Another safekeeper's node is cordoned too. The drain of that second node waits for this safekeeper, and after a timeout may remove the
+ *   other safekeeper's pod despite the PodDisruptionBudget.
+ * - There is a new node, or an autoscaler that can add one. Without that, the two nodes may just be under maintenance, and the pod may
+ *   return to its old node.
  */
 function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
@@ -291,9 +294,9 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 }
 
 /**
- * Whether the safekeeper's node is back without the disk, because a replaced or wiped machine has registered under the old node's name.
- * Always false if the node returned only after the operator had decided to replace the volume. The operator then cancels the replacement,
- * as it does for any node that is up.
+ * Whether the safekeeper's node is up again but has lost the disk. That happens if a replaced or wiped machine registers under the old
+ * node's name. A node that came back after the operator's decision to replace the volume does not count: it is treated like any node that
+ * is up, and so the replacement is cancelled.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;
@@ -317,8 +320,8 @@ function isNewerThan(volume: DiskFacts['volume'], node: Node | undefined): boole
 function whyTooSoon(facts: DiskFacts): string | undefined {
   const { view, claim, decided, nowMs } = facts;
   if (decided !== undefined || isHomeGivenUp(facts) || isNewMachine(facts)) return undefined;
-  // Do not count an interrupted `repair --new-disk` for this same claim toward the hourly limit, so that the operator can finish what the
-  // command began.
+  // The operator replaces at most one volume an hour, and counts replacements by `repair --new-disk` too. But if that command was
+  // interrupted while replacing this same claim, do not count it, so that the operator can finish the job.
   const order = view.orderedDisk?.claimUid === claim?.metadata.uid ? undefined : view.orderedDisk;
   const last = [view.status.internal?.newDisk, order].find(
     (each) => Math.abs(nowMs - Date.parse(each?.decidedAt ?? '')) < REPLACEMENT_INTERVAL_MS,

@@ -31,8 +31,8 @@ export async function takeStep(
       }
       case 'DeleteClaim': {
         const { name, uid = '', resourceVersion = '' } = step.claim.metadata;
-        // Kubernetes may have bound the claim to a volume since the claim was read. The preconditions make the deletion fail in that case.
-        // Otherwise that volume could be deleted together with the claim, because its reclaim policy has not been set to `Retain`.
+        // Delete the claim only if it is unchanged since it was read. Kubernetes may have bound it to a volume in the meantime. The
+        // operator has not set that volume's reclaim policy to `Retain`, so the volume could be deleted together with the claim.
         await client.delete(CLAIMS, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
         return `persistentvolumeclaim/${name} deleted`;
       }

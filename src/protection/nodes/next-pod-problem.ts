@@ -7,9 +7,9 @@ import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
 /**
- * Removes the findings `PeersUnreachable` from the view, so that `repair --new-disk` treats them only as a warning. Such a finding dates
- * from a pod's last start, and its cause may be long gone. Only a restart of that pod could clear the finding, but no pod may restart while
- * a safekeeper is down. If these findings counted, the command would therefore refuse for ever.
+ * Hides the finding `PeersUnreachable` (`restore` could not reach another safekeeper), so that it does not block `repair --new-disk`. The
+ * command only warns about it. The finding dates from a pod's last start, and may be obsolete. Only a restart of that pod would clear it,
+ * and no pod may restart while a safekeeper is down, so the command would be blocked for ever.
  */
 export function withoutUnreachedPeers<View extends NextPodView>(view: View): View {
   const { findings, status } = view;

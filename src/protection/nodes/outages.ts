@@ -82,8 +82,8 @@ export class Outages {
   }
 
   /**
-   * Fills in the node on which a safekeeper last ran. That node is missing from the status if the pod never got an IP address. If the pod
-   * cannot be scheduled, this function uses the node that has the pod's local volume.
+   * Finds the node on which a safekeeper last ran, if the status does not name it. That is the case if the pod never got an IP address. For
+   * a pod that cannot be scheduled, the result is the node that has the pod's local volume.
    */
   private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
     const [pod] = podsOf(view, place.safekeeper);
@@ -210,8 +210,9 @@ function whileUp(
 }
 
 /**
- * Adds to the outage whether the safekeeper has shown any sign of life. If the last search for such signs was inconclusive, or none has run
- * since the operator started, the previous result from the status is kept.
+ * Records in the outage whether the safekeeper still seems to run, for example because other safekeepers get messages from it. `heard` is
+ * the result of the last such check. If that check was inconclusive, or none has run since the operator started, the earlier result in
+ * `before` is kept.
  */
 function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | undefined, nowMs: number): Outage {
   if (outage.state === 'Cordoned') return outage;

@@ -25,7 +25,8 @@ export type Placement = Pick<NewDisk, 'avoidNodes' | 'avoidZones' | 'isSpread'>;
 export interface NoPlace {
   readonly why: string;
   /**
-   * The finding that the new pod's placement would cause. A person can add this finding to `acceptedFindings` to get the new volume anyway.
+   * Set if the new volume is refused because it could put a majority of the safekeepers on one node or in one zone. To get the volume
+   * anyway, a person can add this value to `acceptedFindings`.
    */
   readonly finding?: 'MajorityOnOneNode' | 'MajorityInOneZone';
 }
@@ -75,14 +76,14 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
 }
 
 /**
- * Replaces a pending pod's topology spread constraint with a list of nodes to avoid. Returns undefined if the constraint can stay.
+ * Helps a pending pod for which the scheduler may keep choosing another safekeeper's node. Returns a list of nodes to avoid, which takes
+ * the place of the pod's topology spread constraint. Returns undefined if the constraint can stay.
  *
- * The constraint is meant to keep the pod off the other safekeepers' nodes, but it counts only existing pods. If another safekeeper has
- * lost its pod, that safekeeper's node looks free. The scheduler may then keep choosing that node, and our webhook refuses the choice each
- * time (claim-guard.ts).
+ * The constraint counts only existing pods. So if safekeeper 2 has lost its pod, its node looks free. The scheduler may choose that node
+ * again and again, and our webhook refuses the choice each time (claim-guard.ts).
  *
- * The constraint stays until a suitable node is free, because Karpenter may have to add such a node first. Karpenter adds no node for a pod
- * whose affinity lists node names.
+ * The list is used only once a suitable node is free. Until then, the autoscaler Karpenter may have to add a node, and it adds none for a
+ * pod whose affinity lists node names.
  */
 export function placeByNames(facts: DiskFacts, claim: Claim, decided: Placement): Placement | undefined {
   const hasNode = (claim.metadata.annotations?.[SELECTED_NODE] ?? claim.spec.volumeName ?? '') !== '';
@@ -135,9 +136,9 @@ function namesItsNode({ spec }: Pod): boolean {
 }
 
 /**
- * Chooses a topology spread constraint, instead of a node affinity, to keep the new pod off the other safekeepers' nodes. The reason is
- * that Karpenter adds no node for a pod whose affinity lists node names. Falls back to the affinity if the constraint would not exclude the
- * same nodes. For example, the constraint counts only pods, and so misses the node of a safekeeper that has no pod at the moment.
+ * Chooses how to keep the new pod off the other safekeepers' nodes if an autoscaler may have to add a node. A topology spread constraint is
+ * preferred, because Karpenter adds no node for a pod whose affinity lists node names. But the constraint sees only existing pods, and so
+ * misses the node of a safekeeper that has no pod now. Whenever the two methods would exclude different nodes, the affinity is used.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const taken = nodesWithPeerPods(facts);
@@ -178,8 +179,8 @@ function volumeOf({ volumes }: DiskFacts, { spec }: Claim): PersistentVolume | u
 }
 
 /**
- * The nodes and zones that the new pod should avoid because other safekeepers occupy them. The safekeeper's own node and zone are never
- * avoided. Staying there makes nothing worse. Also, a pod that is created while the old claim still exists can run only there.
+ * The nodes and zones that the new pod should avoid because other safekeepers are there. The safekeeper's current node and zone are always
+ * allowed, for two reasons: staying there makes nothing worse, and a pod that is created before the old claim is gone can run nowhere else.
  */
 function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   const { view, id, nodes } = facts;
@@ -219,8 +220,9 @@ function nodesOfOthers(facts: DiskFacts): string[] {
 }
 
 /**
- * The nodes of other safekeepers that have a volume but no pod. The operator may never have seen such a safekeeper, if an `OrderedReady`
- * StatefulSet has held its pod back since before the operator was installed.
+ * The nodes of other safekeepers that have a volume but no pod. They are found by the names of their claims, because the operator may never
+ * have seen these safekeepers. For example, an `OrderedReady` StatefulSet may have been waiting to create sk-2 since before the operator
+ * was installed.
  */
 function nodesOfIdleSiblings({ view, volumes, nodes }: DiskFacts, { metadata }: Claim): string[] {
   const stemOf = (name: string) => name.replace(/-\d+$/, '');

@@ -18,8 +18,8 @@ import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 // Chooses what to advise when a safekeeper's node is down. `repair --new-disk` is advised only if that command would not refuse.
 
 /**
- * What is known about one safekeeper whose node is down. A field is undefined if the operator lacks the permission to read it. The operator
- * gets the permissions for `surroundings` only with `replaceVolumesAfter`.
+ * What is known about one safekeeper whose node is down. A field is undefined if the operator lacks the permission to read it.
+ * `surroundings` (all nodes, volumes and storage classes) needs permissions that the operator gets only if `replaceVolumesAfter` is set.
  */
 export interface OutageFacts {
   readonly outage: Outage;
@@ -40,9 +40,9 @@ interface Others {
 const SETTLING_MS = 60_000;
 
 /**
- * Adds advice to each outage. The advice `GiveUpDisk` means to discard a disk although it may have the last copy of some commits. At most
- * one safekeeper gets that advice at a time, because the disk of another safekeeper that is down may still return, with commits that the
- * running safekeepers lack.
+ * Adds to each outage the advice on what a person should do. The riskiest advice is `GiveUpDisk`: discard a disk that may have the last
+ * copy of some commits. If several safekeepers are down, at most one gets that advice, because the others' disks may still come back with
+ * those commits.
  */
 export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
   const mayGiveUp = isDeadlocked(view, all);
@@ -121,8 +121,8 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
     if (Math.abs(view.nowMs - Date.parse(earlierDisk(view, id)?.decidedAt ?? '')) < SETTLING_MS) return false;
     if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
-    // A pod whose `restore` is still running after `SETTLING_MS` is part of the deadlock too: `restore` is waiting for a safekeeper that is
-    // down.
+    // If the pod's `restore` container is still running after `SETTLING_MS`, assume that it waits for a safekeeper that is down. This pod
+    // then cannot start either.
     const isOld = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= SETTLING_MS;
     return isOld && restoreState(pod)?.running !== undefined;
   };
@@ -149,8 +149,8 @@ function holdsBackPod(view: Evidence, id: number): boolean {
 }
 
 /**
- * Whether a running safekeeper has sealed or bad replicas. If another safekeeper is down at the same time, that is a deadlock. The repair
- * of the replicas waits until all other safekeepers are up, and the safekeeper that is down gets a new volume only after that repair.
+ * Whether a running safekeeper has replicas that need a repair (sealed or bad ones). Together with a dead node, that is a deadlock. For
+ * example, the repair of safekeeper 1 waits until safekeeper 2 is up again, but safekeeper 2 gets a new volume only after that repair.
  */
 function awaitsRepair(view: Evidence, pod: Pod): boolean {
   const hasSeals = restoreReport(pod)?.sealed !== undefined && (entryOf(view, pod)?.lost ?? 0) > 0;
@@ -189,8 +189,8 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 }
 
 /**
- * Whether to treat the outage as a mere restart of the pod. If the operator may not read Nodes (the outage's state is `Unknown`), it
- * assumes a restart, unless the scheduler reports that the pod is waiting for the node that has its volume.
+ * Whether to assume that the safekeeper is down only because its pod is restarting. The operator has to guess if it may not read Nodes
+ * (state `Unknown`). It then assumes a restart, unless the scheduler reports that the pod is waiting for the node that has its volume.
  */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);

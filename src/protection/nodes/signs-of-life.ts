@@ -14,7 +14,8 @@ export type Heard = { readonly kind: 'Silent' | 'Unclear' } | { readonly kind: '
 /** How many timelines are read in one search for signs that a safekeeper still runs. Successive searches cycle through all timelines. */
 export const SAMPLE_SIZE = 16;
 /**
- * Each timeline is read twice, this long apart. If its `peer_horizon_lsn` has advanced in between, all members are still acknowledging WAL.
+ * To tell whether an unreachable safekeeper still runs, the operator reads its timelines on other safekeepers twice, this long apart. If
+ * `peer_horizon_lsn` has advanced in between, all members are still acknowledging WAL, including the unreachable one.
  */
 const LISTEN_MS = 2_000;
 const READ_TIMEOUT_MS = 5_000;
@@ -52,9 +53,9 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
-  // A rising `peer_horizon_lsn` shows that this safekeeper acknowledges WAL, with one exception. `restore` sometimes lowers that LSN on
-  // purpose, to test whether a compute is alive; `isProbed` recognizes such a lowered LSN. A lowered LSN rises again without any
-  // acknowledgement from this safekeeper.
+  // `peer_horizon_lsn` is the LSN up to which all members have the WAL. If it rises, the safekeeper in question must be acknowledging WAL.
+  // Ignore an LSN that `restore` has lowered on purpose, to test whether a compute is alive (`isProbed`): that LSN rises again even if this
+  // safekeeper is dead.
   if (
     before.some(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,

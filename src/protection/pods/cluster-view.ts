@@ -50,9 +50,9 @@ export function needsPermission({ spec: { protection }, pods }: ClusterView): bo
 }
 
 /**
- * The ids of the safekeepers that timelines depend on. Two kinds of safekeepers are left out:
- * - A safekeeper that does not respond, if it has a successor or was declared gone.
- * - A safekeeper that has no replicas, and is not missing any either, if the cluster has more than three safekeepers.
+ * The ids of the safekeepers that timelines depend on. That is all safekeepers, except:
+ * - One that does not respond, and that a person has replaced (`spec.replace`) or declared gone for good (`rescue --gone`).
+ * - In a cluster of more than three safekeepers, one that has no replicas and has not lost any.
  */
 export function neededIds(view: ClusterView): number[] {
   const { safekeepers = [] } = view.status;
@@ -62,8 +62,8 @@ export function neededIds(view: ClusterView): number[] {
     const isGone = isReplaced(view, id) || view.status.maintenance?.gone?.includes(id) === true;
     return !(isGone && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
   };
-  // Add the successors from `spec.replace` explicitly. A successor that has never responded is neither in `identities` nor in
-  // `status.safekeepers`.
+  // Also include the new safekeepers that `spec.replace` names as replacements. Until such a safekeeper first responds, it appears neither
+  // in `identities` nor in `status.safekeepers`.
   const successors = [...view.spec.replace.values()].map(Number);
   return [...new Set([...[...view.identities, ...safekeepers].map(({ id }) => id), ...successors])].filter(isNeeded);
 }
@@ -124,7 +124,10 @@ export function isNewCluster(view: ClusterView): boolean {
   );
 }
 
-/** The known sets of members, such as {1, 2, 3}, of the timelines that have no membership configuration. */
+/**
+ * The groups of safekeepers that are known to keep a timeline together, such as [1, 2, 3]. Only timelines without a membership
+ * configuration are considered, that is, those whose safekeepers do not store a list of members.
+ */
 export function memberSetsOf(view: ClusterView): number[][] {
   const seen = (view.status.records?.groups ?? []).flatMap(({ isConfigured, members = [], membersWhenWhole = [] }) =>
     isConfigured === true || members.length === 0 || membersWhenWhole.length === 0

@@ -61,9 +61,9 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // Forget a stopped safekeeper's pod name or claim only if a running safekeeper has just started to use the same name or claim. If the
-    // status already listed that name or claim for the running safekeeper too, keep it for both safekeepers. `identify` then finds two
-    // matches, and so derives no id from that name or claim alone.
+    // Suppose that safekeeper 1 is down, and safekeeper 4 now runs with the same pod name or claim. If that is new, forget the name or
+    // claim for safekeeper 1. If the status already lists it for both safekeepers, keep both entries. The name or claim is then ambiguous,
+    // so `identify` derives no id from it alone.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -109,9 +109,8 @@ function withStated(identity: Identity, pod: Pod | undefined): Identity {
 }
 
 /**
- * Removes outdated entries from `acceptedLosses`. Each entry is a person's consent to a loss of commits on one timeline. An entry is
- * outdated once the operator no longer acts on that consent. If the entry stayed, `restore` in a pod that starts much later could mistake
- * the entry for consent to a new loss.
+ * Removes the entries of `acceptedLosses` that the operator no longer acts on. Each entry tells `restore` that a person has accepted a loss
+ * of commits on one timeline. If an old entry stayed, `restore` could much later mistake it for consent to a new loss.
  */
 export function withoutSpentDecisions(
   identities: readonly Identity[],
@@ -159,8 +158,8 @@ function stableHostOf(pod: Pod, template: string | undefined): string | undefine
 }
 
 /**
- * Derives the safekeeper's id from its pod. The id is taken from `--id` on the command line. Without that flag's value, the function looks
- * in `identities` for a safekeeper that has used the same claim, or the same pod name or Deployment, and returns an id only if exactly one
+ * Derives the safekeeper's id from its pod, normally from `--id` on the command line. If the pod's spec does not show that value, the
+ * function looks for a known safekeeper that had the same claim, or the same pod name or Deployment. Returns undefined unless exactly one
  * safekeeper matches.
  */
 export function identify(pod: Pod, identities: readonly Identity[]): number | undefined {
@@ -176,8 +175,8 @@ export function identify(pod: Pod, identities: readonly Identity[]): number | un
 }
 
 /**
- * The data directory or the user (as `key` says) that the pod's safekeeper had when it last ran. If that value is unknown, as for a new
- * safekeeper, the other safekeepers' value is returned, provided that they all have the same value.
+ * Looks up the data directory or the Unix user with which the pod's safekeeper last ran; `key` selects which of the two. If the value is
+ * unknown, as for a new safekeeper, it is taken from the other safekeepers, provided that they all agree.
  */
 export function learnedFor<Key extends 'dataDirectory' | 'user'>(pod: Pod, identities: readonly Identity[], key: Key) {
   const id = identify(pod, identities);

@@ -185,7 +185,10 @@ export function readsRoster(pod: Pod): boolean {
   return container !== undefined && hasFlag(container, '--roster');
 }
 
-/** The volume from which `restore` reads its roster. The ledger has to be in the same directory. */
+/**
+ * The volume with the roster, the file that tells `restore` its peers and timelines. The ConfigMaps with the timelines' positions (the
+ * ledger) have to be mounted in the same directory.
+ */
 export function rosterVolume(pod: Pod): Volume | undefined {
   const container = findRestore(pod);
   const path = container === undefined ? undefined : flagValue(container, '--roster');

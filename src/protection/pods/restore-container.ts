@@ -19,11 +19,11 @@ export interface Injection {
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /**
- * The ledger's ConfigMaps, as sources of a projected volume. They are optional, because a small cluster has only the first ConfigMap, and a
- * pod must never wait for the operator to create one.
+ * The ConfigMaps with the timelines' last known positions (the ledger), as sources of a projected volume. They are optional, because a
+ * small cluster has only the first ConfigMap, and a pod must never wait for the operator to create one.
  *
- * The same volume also contains the roster, which must be listed after these sources. If two sources have the same key, the later one wins.
- * So if the roster came first, anybody who can write a ConfigMap could replace it.
+ * List these sources before the file `roster`, which tells `restore` its peers and is in the same volume. If two sources have the same file
+ * name, the later one wins. In the other order, anybody who can write a ConfigMap could forge the roster.
  */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
@@ -108,17 +108,19 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
   ] as const;
   return references.flatMap(([flag, kind, from]) => {
     if (from === undefined) return [];
-    // The ledger's ConfigMaps are mounted in the same directory, with one file for each key. A credential's file name contains "+", which
-    // no ConfigMap key may contain. So if a credential is missing, nobody can supply a forged one by adding a key to the ledger.
+    // Put a "+" into the credential's file name, because no ConfigMap key may contain that character. ConfigMaps are mounted in the same
+    // directory, with one file for each key. Without the "+", somebody could forge a missing credential by adding a key to one of those
+    // ConfigMaps.
     const path = `credential+${flag}`;
     return { flag, path, source: { [kind]: { name: from.name, optional: true, items: [{ key: from.key, path }] } } };
   });
 }
 
 /**
- * Chooses the user that `restore` runs as, so that the safekeeper can write to the restored files. Normally the safekeeper's user is known
- * from the pod's spec or from the kubelet. If it is unknown, `restore` starts as root, and switches to the owner of the volume's files.
- * That is impossible if the security context forbids root or drops capabilities; `restore` then runs as the user of Neon's image.
+ * Chooses the user that `restore` runs as, so that the safekeeper can write to the restored files. In order of preference:
+ * - The safekeeper's user, if the pod's spec or the kubelet reports it.
+ * - Root, unless the security context forbids root or drops capabilities. `restore` then switches to the owner of the volume's files.
+ * - The user of Neon's image.
  */
 function securityContextOf(
   { spec }: Pod,

@@ -76,8 +76,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
 }
 
 /**
- * Whether a timeline has a member that is not among the known safekeepers. The ids in `spec.replace` do not count: a replaced safekeeper
- * never runs again, and its successor is meant to start empty.
+ * Whether some timeline has a member that the operator has never seen. The old and new ids in `spec.replace` count as seen, because the old
+ * safekeeper never runs again, and the new one is meant to start empty.
  */
 function namesUnseenMember({ identities, spec, status }: ClusterView): boolean {
   const known = new Set([...identities.map(({ id }) => id), ...[...spec.replace].flat().map(Number)]);
@@ -85,9 +85,9 @@ function namesUnseenMember({ identities, spec, status }: ClusterView): boolean {
 }
 
 /**
- * The roster for a pod that replaces `pod` while no operator runs. The operator stores this roster in advance in the
- * MutatingAdmissionPolicy, so the roster must contain only facts that stay true. It therefore gives the peers' DNS names, and lists no
- * timelines. `restore` reads the timelines from the ledger instead.
+ * Builds the roster (what `restore` is told about the cluster) for a future pod that replaces `pod` while no operator runs. The operator
+ * stores this roster in advance in the MutatingAdmissionPolicy, so it must contain only facts that stay true. It therefore gives the peers'
+ * DNS names, and lists no timelines. `restore` reads the timelines from the operator's ConfigMaps (the ledger) instead.
  */
 export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const {
@@ -102,9 +102,9 @@ export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, po
 }
 
 /**
- * Drops timelines from the roster until the roster fits into the pod's annotations. `restore` can still read the positions of dropped
- * timelines from the ledger's ConfigMaps. If a dropped timeline needs a repair, it is repaired at a later restart. Timelines for which a
- * person has accepted a loss of commits (`acceptedLosses`) are dropped last.
+ * Shortens the roster, the pod annotation that `restore` reads, until it fits Kubernetes' size limit. It does so by dropping timelines.
+ * `restore` can still read their positions from the operator's ConfigMaps (the ledger), and a dropped repair is made at a later restart.
+ * Timelines for which a person has accepted a loss of commits (`acceptedLosses`) are dropped last.
  */
 function fitInto({ metadata }: Pod, roster: Roster): Roster {
   const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== podMarks.roster);

@@ -83,8 +83,8 @@ function isRepelled(pod: Pod, node: Node, around: Neighbourhood): boolean {
 }
 
 /**
- * Whether a topology spread constraint keeps the pod off the node. The scheduler counts a node that is down as a topology domain with zero
- * pods. So even a second pod on a healthy node can exceed `maxSkew`.
+ * Whether a topology spread constraint keeps the pod off the node. The scheduler also counts nodes that are down, as having zero pods. For
+ * example, with `maxSkew: 1` and one dead node, no healthy node may take a second pod.
  */
 function isSkewed(pod: Pod, node: Node, around: Neighbourhood): boolean {
   return (pod.spec.topologySpreadConstraints ?? []).some((constraint) => {

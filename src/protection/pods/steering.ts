@@ -66,9 +66,8 @@ export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
 }
 
 /**
- * The volume replacements under way that concern one of this pod's claims. Each replacement lists in `avoidNodes` the nodes that other
- * safekeepers were on when the replacement was decided. If another safekeeper has got a new pod since then, this function adds that pod's
- * node to the list.
+ * The ongoing volume replacements for this pod's claims, each with an updated list of nodes to avoid. The stored list (`avoidNodes`) names
+ * the other safekeepers' nodes at the time of the decision. This function adds the nodes of their pods that were created since then.
  */
 export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] {
   const withLaterPeers = (disk: NewDisk) => {

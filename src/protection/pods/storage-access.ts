@@ -84,9 +84,9 @@ export function hasStorageAccess(pod: Pod): boolean {
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // If the pod's spec does not show the safekeeper's `--remote-storage`, assume that a person has configured `restore` correctly. Do not
-  // assume that if the start script has several values for the flag. For such a script, release 0.2.0 of the operator gave `restore` the
-  // first value, which may not be the value that the safekeeper uses.
+  // If the safekeeper's `--remote-storage` cannot be read from the pod's spec, trust the value that `restore` has: a person has probably
+  // set it. The exception is a start script with several values for the flag. There, release 0.2.0 of the operator gave `restore` the first
+  // value, which may be the wrong one.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 
@@ -203,12 +203,11 @@ function mountsOf(container: Container, paths: readonly string[]): VolumeMount[]
 const COMPARING_REVISION = 3;
 
 /**
- * Whether it is safe to have `restore` look for WAL in remote storage after `pod` is restarted. `next` is the pod that the current template
- * describes.
+ * Whether a rescue may restart `pod` to let `restore` fetch WAL from remote storage. That needs a recent `restore`. An old one does not
+ * check that the fetched WAL continues the pageserver's WAL, and the pageserver would read it before the operator could intervene.
  *
- * An old revision of `restore` does not check whether the WAL in remote storage is a continuation of the pageserver's WAL. The pageserver
- * would then read unchecked WAL before the operator could intervene. So both `next` and `pod` must be known to have a recent `restore`.
- * `pod` matters because a StatefulSet may create a pod again from the old template.
+ * Both `next`, the pod that the current template describes, and `pod` itself must be known to have a recent `restore`, because a
+ * StatefulSet may create the pod again from the old template.
  */
 export function mayReadStorage(pod: Pod, next: Pod, pods: readonly Pod[], operatorImage: string | undefined): boolean {
   const hasReported = (each: Pod) => (restoreReport(each)?.revision ?? 0) >= COMPARING_REVISION;

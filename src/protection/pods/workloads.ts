@@ -22,8 +22,8 @@ export function workloadType(kind: string): ResourceType<Workload> {
 }
 
 /**
- * Whether the pod that `slot` names, as in `pod/sk-2`, cannot be created until `pod` is ready. True if both pods are in the same
- * `OrderedReady` StatefulSet, and `pod` has the lower ordinal.
+ * Whether another pod cannot be created until `pod` is ready. `slot` names the other pod, as in `pod/sk-2`. For example, sk-2 comes after
+ * sk-1 if both are in the same `OrderedReady` StatefulSet.
  */
 export function comesAfter(slot: string | undefined, pod: Pod, workload: Workload | undefined): boolean {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;

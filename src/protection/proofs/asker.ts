@@ -23,8 +23,8 @@ export interface AskerOptions {
 }
 
 /**
- * Turns a refused dry run into `NotAllowed` if the refusal may apply only to the operator, and not to the pod's
- * controller.
+ * Looks at why the API server has refused the operator's dry run of a new pod. Returns `NotAllowed` if the refusal may be aimed at the
+ * operator, for example by a policy that checks the caller's name. The real pod, which a controller creates, might then still be accepted.
  */
 export async function discountAsker(
   { client, lacksPolicies }: AskerOptions,

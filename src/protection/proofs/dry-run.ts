@@ -43,9 +43,10 @@ export function dryRunName(pod: string): string {
 }
 
 /**
- * Sends the pod through all admission policies and webhooks, and stores nothing. `replaced` lists the existing pods that the new pod might
- * replace. A refusal by a full ResourceQuota is ignored if deleting one of those pods, no matter which, would make enough room. Throws only
- * if the signal is aborted.
+ * Creates the pod in a dry run: it passes all admission policies and webhooks, but is not stored. Throws only if the signal is aborted.
+ *
+ * A full ResourceQuota may refuse the dry run merely because the old pod still exists. `replaced` lists the pods that could be the old pod.
+ * The refusal is ignored if the new pod would fit in place of each one of them.
  */
 export async function dryRun(
   client: Client,
@@ -113,8 +114,8 @@ export async function dryRunInjection(
   if (result.pod?.metadata.annotations?.[podMarks.injectedBy] === BY_POLICY)
     return { kind: 'NotInjected', byPolicy: true };
   if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
-  // A full quota has refused the dry run, although the pod will fit once the old pod is gone. So there is no returned pod in which to look
-  // for `restore`. Check instead that the API server calls our webhook.
+  // The dry run has returned no pod, because a quota stays full until the old pod is gone. So it is impossible to see whether the webhook
+  // has added `restore`. Check at least that the API server calls the webhook.
   return (await isEchoed(client, pod, signal)) ? result : { kind: 'NotInjected' };
 }
 

@@ -109,9 +109,9 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 }
 
 /**
- * A NetworkPolicy that lets the operator and `restore` through, in addition to what the policy `blocking` allows. The new policy must never
- * apply to a pod on its own: the pod would then accept only the operator and `restore`, and shut the computes out. So the new policy
- * selects only pods that `blocking` selects, and is deleted together with `blocking`.
+ * Builds an extra NetworkPolicy that lets the operator and `restore` reach the safekeepers, for use next to the user's policy `blocking`.
+ * If the extra policy were the only one for a pod, it would shut the computes out. So it selects only pods that `blocking` selects too, and
+ * is deleted together with `blocking`.
  */
 export function policyBeside(
   blocking: NetworkPolicy,

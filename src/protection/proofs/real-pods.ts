@@ -46,8 +46,8 @@ export function overruleByRealPods(
 }
 
 /**
- * The error message of a refused dry run, without the pod's name. Undefined if the dry run was not refused. Also undefined if the cause is
- * an unreachable webhook or a full quota, because those causes affect real pods too.
+ * The error message of a refused dry run, without the pod's name, if the refusal might not apply to real pods. An unreachable webhook and a
+ * full quota do affect real pods, so the result is undefined for them, as it is for a dry run that was not refused.
  */
 function refusalOf({ admission, next }: Rehearsal): string | undefined {
   if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;

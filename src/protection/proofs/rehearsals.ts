@@ -113,8 +113,8 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
 }
 
 /**
- * The existing pods that the new pod `next` could replace. Deleting one of them makes room for `next` in a ResourceQuota. The result is
- * empty while a safekeeper's pod is missing, because `next` must then fit into the quota in addition to all existing pods.
+ * The existing pods that the new pod `next` could replace, and whose share of a ResourceQuota it could therefore use. Empty while a
+ * safekeeper's pod is missing: `next` would then be an additional pod, and must fit into the quota on top of all existing pods.
  */
 export function replacedBy(view: ClusterView, next: Pod): Pod[] {
   return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];
@@ -155,9 +155,9 @@ export class Rehearsals {
    */
   update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
     const planned = planRehearsals(view, owners);
-    // While a safekeeper's pod is missing, keep the results of earlier dry runs. The operator plans dry runs only for workloads that have a
-    // pod. If the API server refuses to create a workload's only pod, no new dry run is planned, and only the earlier result can report the
-    // refusal.
+    // While a safekeeper's pod is missing, keep the results of earlier dry runs, because they may explain why it is missing. For example,
+    // the API server may refuse to create a Deployment's only pod. The operator cannot repeat that dry run, because it builds each dry run
+    // from an existing pod.
     const isComplete = hasAllPods(view);
     for (const name of this.entries.keys())
       if (isComplete && planned.every(({ of }) => of !== name)) this.entries.delete(name);

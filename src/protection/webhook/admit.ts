@@ -35,9 +35,9 @@ export const BY_POLICY = 'Policy';
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /**
- * Replaces the WAL positions from the status with the newer positions in the operator's memory. The webhook builds a new pod's roster from
- * the result. The positions in the status may be too old for the roster, because the operator writes new positions there only after
- * noticing that the old pod is gone.
+ * Returns the view with the timelines' newest WAL positions, taken from the operator's memory. The webhook passes these positions to
+ * `restore` in a new pod. The positions in the stored status may be too old, because the operator updates them only after it has noticed
+ * that the old pod is gone.
  */
 export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
   const { protection } = view.status;
@@ -56,8 +56,8 @@ export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = fal
   const { [podMarks.roster]: _roster, ...given } = pod.metadata.annotations ?? {};
   if (given[podMarks.injectedBy] !== BY_POLICY || !isSelected(view, pod))
     return inject(view, pod, image, isDryRun, nowMs);
-  // The admission policy has already added `restore`, but the webhook can write a more complete roster. So the webhook removes what the
-  // policy has added, and decides as if there were no policy.
+  // Our MutatingAdmissionPolicy has already added `restore` to this pod, but the webhook can tell `restore` more about the cluster, such as
+  // its timelines. So remove what the policy has added, and handle the pod as if there were no policy.
   const annotations = { ...given, [podMarks.injectedBy]: 'Webhook' };
   const spec = withoutInjection(pod.spec);
   const undoing = [

@@ -12,8 +12,8 @@ export class Computed {
 }
 
 /**
- * A CEL expression for whether the pod has `restore`. It may miss a `restore` container that `findRestore` would recognize. That is
- * harmless. With `failurePolicy: Fail`, such a pod merely cannot be created while the webhook is down, like a pod without `restore`.
+ * A CEL expression for whether the pod has the `restore` container. It is simpler than `findRestore`, and may overlook a container with an
+ * unusual command line. That is harmless: with `failurePolicy: Fail`, such a pod merely cannot be created while the webhook is down.
  */
 export const HAS_RESTORE = some(
   'object.spec.initContainers',

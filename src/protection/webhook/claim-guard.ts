@@ -17,10 +17,9 @@ export const NODE_IS_TAKEN =
   'the chosen node has the volume of another safekeeper, so this safekeeper waits for a node of its own';
 
 /**
- * A CEL condition that is true if an update assigns the claim to one of `avoidNodes`. The webhook refuses every such update. While no
- * operator runs, `failurePolicy: Fail` makes the API server refuse the update instead, which has the same effect. Other updates of claims
- * are not sent to the webhook. A claim that is already assigned to one of those nodes can still be changed, for example to remove its
- * finalizer.
+ * A CEL condition that matches an update which assigns the claim to one of `avoidNodes`. The API server sends only these updates of claims
+ * to the webhook, which refuses them all. While no operator runs, they are refused too, because of `failurePolicy: Fail`. The condition
+ * does not match if the claim is already on one of those nodes, so that its finalizer can still be removed, for example.
  */
 export function choosesAvoidedNode({ claim, avoidNodes }: GuardedClaim): string {
   const hasAvoidedNode = (object: string) => {

@@ -32,9 +32,12 @@ export interface HandlerOptions {
 }
 
 /**
- * Serves the API server's AdmissionReviews. The handler reads what it needs from the API server, so it also works in an operator that is
- * not the leader. Such an operator differs in one way: it takes the WAL positions for a new pod's roster from the cluster's status, whereas
- * the leader may have newer positions in memory. If a review fails, the cluster's `failurePolicy` decides whether the new pod is created.
+ * Handles the API server's requests to the webhook (AdmissionReviews). If the handler fails, the cluster's `failurePolicy` decides whether
+ * the new pod is created.
+ *
+ * The handler reads what it needs from the API server, so it works in every operator pod, not only in the leader. The only difference is in
+ * the WAL positions that it passes to `restore`: the leader may have newer ones in memory, whereas other pods use those in the cluster's
+ * status.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
   const turns = new Semaphore(REVIEWS_AT_ONCE);

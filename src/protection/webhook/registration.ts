@@ -105,9 +105,9 @@ export async function register(
 }
 
 /**
- * Sets the owner of the webhook's configuration, unless another program has already set an owner. Kubernetes deletes an object only when
- * all its owners are gone. So if the operator added a second owner, the other program could no longer remove the configuration by deleting
- * the first owner.
+ * Sets the Kubernetes owner of the webhook's configuration, unless another program has already set one. That program expects the
+ * configuration to be deleted with its owner. A second owner would prevent this, because Kubernetes deletes an object only when all its
+ * owners are gone.
  */
 function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | undefined): Configuration['metadata'] {
   const isFree = metadata.ownerReferences?.every(({ kind, uid }) => kind === owner?.kind && uid !== owner.uid) ?? true;
@@ -115,8 +115,9 @@ function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | 
 }
 
 /**
- * CEL conditions that match the pods which must not be created without the webhook. A pod whose template has `restore`
- * matches only if it uses one of `awaitedClaims`.
+ * CEL conditions that match the pods whose creation must fail while the webhook is down:
+ * - with `failurePolicy: Fail`, pods whose template has no `restore` container;
+ * - pods that use one of the PersistentVolumeClaims in `awaitedClaims`, for example because that volume is being replaced.
  */
 function waitingPods({ failurePolicy, awaitedClaims = [] }: Injection): string[] {
   return [
