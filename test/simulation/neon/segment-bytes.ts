@@ -19,7 +19,9 @@ export function readWal(pageserver: Pageserver, log: Log, from: number, sizeByte
   };
   const start = log.history[0]!.start;
   const startPage = bytesAt(start) - (bytesAt(start) % PAGE_BYTES);
-  for (const page of [startPage, from - (from % SEGMENT_BYTES)]) put(pageHeader(page, 0), page);
+  put(pageHeader(startPage, 0), startPage);
+  for (let page = from - (from % SEGMENT_BYTES); page < from + sizeBytes; page += SEGMENT_BYTES)
+    put(pageHeader(page, 0), page);
   const last = Math.min(log.end, Math.ceil(positionAt(from + sizeBytes)));
   for (let position = Math.max(start, Math.floor(positionAt(from))) + 1; position <= last; position++) {
     let address = bytesAt(position - 1);
