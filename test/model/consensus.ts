@@ -22,7 +22,7 @@ export type ActionKind =
   | 'decides to restore'
   | 'raises'
   | 'decides to refill'
-  | 'finds all others behind the fence of'
+  | 'finds all others past the fence of'
   | 'gives its configuration to'
   | 'reads'
   | 'gets no answer of'

@@ -24,7 +24,7 @@ const CLASSES: Readonly<Record<ActionKind, Class>> = {
   'decides to restore': 'Operator',
   raises: 'Operator',
   'decides to refill': 'Operator',
-  'finds all others behind the fence of': 'Operator',
+  'finds all others past the fence of': 'Operator',
   'gives its configuration to': 'Operator',
   reads: 'Operator',
   'gets no answer of': 'Rare',

@@ -65,7 +65,7 @@ export class Refills {
       next.copyFrom(state);
       const isHighest = this.variant.refill !== 'AtFence';
       next.setArchive(isHighest ? toModelTerm(refill.admits.term) : state.fence, NO_LOG);
-      emit(next, 'finds all others behind the fence of', 0, hollow, undefined);
+      emit(next, 'finds all others past the fence of', 0, hollow, undefined);
     } else if (refill !== undefined && state.fence === 0) {
       next.copyFrom(state);
       next.time = this.variant.gracePeriod;

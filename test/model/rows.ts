@@ -141,7 +141,7 @@ export const WRONG: readonly Row[] = [
   unsafe('an old replica put back over its successor', shipped({ repairs: 'UndoneLate', clockDifference: 0 }), SHORT),
   loses('a created replica gets its vote at once', shipped({ hollow: true, refill: 'AtOnce' }), REFILLED),
   loses(
-    'a created replica gets its vote before an election behind the fence',
+    'a created replica gets its vote before an election after the fence',
     shipped({ hollow: true, refill: 'BehindFence', view: raisedAsElected }),
     REFILLED,
   ),

@@ -18,7 +18,8 @@ import type { Replica } from './replica-state.ts';
 
 /**
  * Finds an LSN that is known to be committed, although it lies after the end of every replica and of the stored history (the *owed* LSN).
- * It comes from the pageserver's position, or from a safekeeper's `peer_horizon_lsn`. Undefined while the timeline has a quorum.
+ * It comes from the pageserver's position, or from a safekeeper's `peer_horizon_lsn`. Undefined while the timeline has a quorum,
+ * and while the stored history has a conflict, or has been replaced by another history.
  */
 export function findOwedLsn(
   { baseline, ingested, hasPageservers = false }: Pick<PlanInput, 'baseline' | 'ingested' | 'hasPageservers'>,

@@ -14,8 +14,8 @@ import type { Holder } from '../history/windows.ts';
 
 /**
  * The order in which members get seeds. The order matters because any majority of replicas can elect a waiting compute.
- * 1. Members that still have a replica from before the loss. If another member got its seed first, that seed and the old replica would form
- *    a majority.
+ * 1. Members that still have a replica from before the loss, in a pod with `restore`. If another member got its seed first, that seed and
+ *    the old replica would form a majority.
  * 2. Sealed members with a replica in quarantine, beginning with the replica that has the most WAL. `restore` can then put that replica
  *    back while no other member can vote.
  * 3. Members whose pod may have a replica in quarantine without reporting it.

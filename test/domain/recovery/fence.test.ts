@@ -57,7 +57,7 @@ describe('a copy may begin', () => {
   const VOTING: StatusValues = { compute: 'Connected' };
   const LED: StatusValues = { compute: 'Streaming', term: 101, lastLogTerm: 101 };
 
-  test('when the most advanced replica is led in a term behind the fence', () => {
+  test('when the most advanced replica is led in a term after the fence', () => {
     expect(settled([LED, { term: 101 }], 0)).toBe(true);
     expect(settled([{ compute: 'Streaming', term: 100, lastLogTerm: 100 }, {}], 0)).toBe(true);
     expect(settled([{ compute: 'Streaming', term: 100 }, VOTING], 5_000)).toBe(false);

@@ -157,7 +157,7 @@ describe('a replica that a compute created again in a timeline with generations'
     expect(fenceOf(plan(lost)).lost).toEqual(new Map([[id(3), PROCESS]]));
   });
 
-  test('gets its configuration once all others have the log of an election behind the fence', () => {
+  test('gets its configuration once all others have the log of an election after the fence', () => {
     const fence = fenceOf(plan(lost));
     const { term } = fence;
     const elected = led({ term: term + 2n, lastLogTerm: term + 2n });
