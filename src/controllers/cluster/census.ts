@@ -43,14 +43,13 @@ export interface Census {
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
   /**
-   * A timeline (`tenant/timeline`) whose term shows that a clock is or was wrong. Before a copy, the operator raises the members' term to a
-   * number computed from the current time. This timeline's term stands for a time that, by the operator's clock, is still well in the
-   * future.
+   * A timeline (`tenant/timeline`) whose term shows that a clock is or was wrong. A recovery derives the new term from the current time,
+   * and this timeline's term corresponds to a time well in the future.
    */
   readonly aheadOfClock: string | undefined;
   /**
-   * The safekeepers to which a running compute does not stream WAL. Unlike `maintenance.detached`, this list ignores timelines with a
-   * replaced member. It is normal that their computes do not know the new member yet.
+   * The safekeepers to which a running compute does not stream WAL. Timelines with a replaced member are ignored, because it is normal for
+   * their computes not to know the new member yet. `maintenance.detached` is the same list without that exception.
    */
   readonly detached: readonly SafekeeperId[];
 }

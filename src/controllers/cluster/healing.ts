@@ -28,8 +28,8 @@ export function healingOf(
   if (remaining === undefined) return last;
   if (remaining === 0) return undefined;
   if (last === undefined) return { by, startedAt: formatTimestamp(wallTimeMs), restored: 0, remaining };
-  // If `restore` has copied no timeline since the last update, keep the old estimate of when it will finish. That time will pass, and so
-  // people can see that `restore` is overdue.
+  // If `restore` has copied no timeline since the last update, keep the old estimate of when it will finish. A stalled `restore` then shows
+  // as overdue, instead of getting a later estimate each time.
   if (by === 'Restore' && remaining === last.remaining) return last;
   const healed = by === 'Restore' ? last.remaining - remaining : healedBetween(before.timelines ?? counts, counts);
   return withPace(

@@ -32,8 +32,8 @@ interface Open {
 }
 
 /**
- * The pause between two writes of the ledger, so that changes are written together. A write usually changes one ConfigMap. The pause grows
- * by `SHARD_PAUSE_MS` for each further ConfigMap that was written. The longest pause is 44 s, so a change is still stored within a minute.
+ * The pause between two writes of the ledger, so that changes are written together. After a write of several ConfigMaps, the pause is
+ * longer by `SHARD_PAUSE_MS` for each extra one. It never exceeds 44 s, so a change is stored within a minute.
  */
 const WRITE_PAUSE_MS = 20_000;
 const SHARD_PAUSE_MS = 1_500;

@@ -3,7 +3,7 @@ import type { ScannedCluster } from '../../protection/scanned-cluster.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { isUpIn } from './census.ts';
 
-// Looks at the timelines of a safekeeper whose node is down, to help decide whether the safekeeper may get a new disk.
+// Helps to decide whether a safekeeper whose node is down may get a new disk.
 
 export function sharedWith(
   { timelines, presence }: ClusterRuntime,
@@ -15,8 +15,8 @@ export function sharedWith(
   const all = [...timelines.values()].flatMap((record) => {
     const { name, verdict } = record;
     const witness = verdict?.witnesses.find((other) => other !== id && isUp(other));
-    // If the timeline's members are unknown now, go by what the operator remembers. If it remembers no members either, assume that the
-    // safekeeper is one.
+    // If the timeline's current members are unknown, use the members that the operator remembers. If it remembers none, assume that
+    // safekeeper `id` is a member.
     const mayBeMember =
       verdict?.sets.length === 0 ? record.involves(id) : verdict?.sets.some((set) => set.includes(id));
     return witness === undefined || verdict?.isObsolete !== false || mayBeMember !== true

@@ -32,8 +32,8 @@ export function repairsOf(
 }
 
 /**
- * The other safekeepers that a rescue may restart together with this one. Empty while the cluster may have timelines that the operator does
- * not know.
+ * The other safekeepers that a rescue may restart together with safekeeper `id`. Empty unless the operator is sure that it knows all of the
+ * cluster's timelines.
  */
 export function restartsWith({ timelines }: ClusterRuntime, id: number): number[] {
   if (timelines.unnamedCount + timelines.unseenCount > 0) return [];
@@ -42,8 +42,8 @@ export function restartsWith({ timelines }: ClusterRuntime, id: number): number[
 }
 
 /**
- * The safekeepers whose pod may be restarted now to repair a replica. These are the ones that the operator would restart by itself or, if
- * there are none, the ones that a person may restart.
+ * The safekeepers whose pod may be restarted now to repair a replica. If the operator would restart some by itself, the result has only
+ * those. Otherwise it has the ones that a person may restart.
  */
 function repairableIds(cluster: ClusterRuntime): number[] {
   const own = repairsOf(cluster);
@@ -61,9 +61,8 @@ export function maintenanceOf(
 ): Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'> {
   const { timelines, podWatch } = cluster;
   const { maintenance } = census;
-  // `gone` lists the safekeepers that a person has declared gone for good in a rescue. Such a safekeeper may have returned since, and be
-  // down now only because its pod is being restarted. Leave it out of the list in that case. Otherwise a second pod could be stopped during
-  // the restart.
+  // `gone` lists the safekeepers that a person has declared gone for good in a rescue. Leave out any whose pod is being restarted, because
+  // that safekeeper has returned after all. If it were listed, a second pod could be stopped during its restart.
   const isGone = (id: SafekeeperId) => !podWatch.restarts.isExpectedBack(id);
   const gone = maintenance.allowed ? [] : goneIds(timelines.values()).filter(isGone);
   const repairable = maintenance.allowed ? [] : repairableIds(cluster);

@@ -55,9 +55,8 @@ export class Notices {
     const key = keyOf(cluster);
     const isOurs = lease !== undefined && semanticEqual(status?.lease, lease);
     if (isOurs) this.claimed.add(key);
-    // The status names the Lease of the operator that manages the cluster. Report a second operator only if the status once named our Lease
-    // and now names a different Lease. If the status has never named our Lease, the different Lease may be left from an earlier
-    // installation.
+    // Each operator writes the name of its leader-election Lease into the cluster's status. Report a second operator only if another Lease
+    // has replaced ours there. If ours was never there, the other Lease may just be left from an earlier installation.
     const other = !isOurs && this.claimed.has(key) ? status?.lease : undefined;
     return store(cluster.metadata, {
       AnotherOperator: when(

@@ -68,9 +68,8 @@ export class ClusterReconciler {
    */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   /**
-   * For each cluster, the last scan that `findRecreated` has examined. That function compares the next scan with this one, to find replicas
-   * that a compute has created again. The previous scan cannot simply be used instead, because its reconcile may have failed before calling
-   * `findRecreated`.
+   * For each cluster, the last scan that was searched for replicas that a compute has created again. `findRecreated` compares the next scan
+   * with this one. This is not always the previous scan, because a reconcile can fail between its scan and the search.
    */
   private readonly searchedScans = new WeakMap<ClusterRuntime, Inventory>();
   private readonly refills: Refills;
@@ -346,7 +345,7 @@ export class ClusterReconciler {
     if (this.circumstances.has(cluster)) return;
     registry.set(cluster.key, { kind: 'Usable', cluster });
     void cluster.schedule.run(cluster.connection.closed);
-    // Enqueue the SafekeeperTimelines whose timeline is not in the `TimelineTable`. Such an object was created during the first scan, or is
+    // Enqueue the SafekeeperTimelines that the `TimelineTable` does not know. These objects were created during the first scan, or are
     // being deleted.
     for (const key of objects.byIndex('cluster', cluster.key).map(timelineKeyOf)) {
       if (cluster.timelines.get(splitTimelineKey(key).name) === undefined) enqueueTimeline(key, 'routine');

@@ -11,13 +11,13 @@ export interface Recreated {
 }
 
 /**
- * Finds the replicas that, since the scan `before`, were lost and then created again by a compute. Such a replica is easy to miss: a
- * compute creates it within a second, and may have sent it all WAL by now. Without membership generations Neon stores no creation time, so
- * the safekeeper's metrics are used instead. A replica was created again if all of this holds:
+ * Finds the replicas that were lost after the scan `before`, and that a compute has then created again. Such a replica is easy to miss: the
+ * compute creates it within a second, and may have sent it all WAL by now. Without membership generations, Neon does not store when a
+ * replica was created. So a replica counts as created again if all of this holds:
  * - The safekeeper has restarted.
  * - It had the timeline before the restart.
- * - Since the restart, it has written at least as many bytes of WAL as the replica contains. So none of the replica's WAL is left from
- *   before the restart.
+ * - Its metrics show that, since the restart, it has written at least as much WAL as the replica contains. So none of the replica's WAL is
+ *   left from before the restart.
  *
  * Throws only if the signal is aborted.
  */

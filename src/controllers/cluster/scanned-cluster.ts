@@ -90,8 +90,8 @@ function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, si
 }
 
 /**
- * Stores, for each safekeeper, whether and when its pod will be restarted to repair bad replicas. If that has changed for a safekeeper, the
- * timelines that wait for its restart are reconciled early, so that their statuses show the change at once.
+ * Stores when each safekeeper's pod will be restarted to repair bad replicas, if at all. When that forecast changes, the timelines that
+ * wait for the restart are reconciled early, so that their statuses show the change at once.
  */
 function expectRepairs(
   cluster: ClusterRuntime,

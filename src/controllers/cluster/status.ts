@@ -96,9 +96,9 @@ export function buildProblemStatus(
   const verdict = reason === 'InternalError' ? internalError(message) : needsYou(reason, message);
   const { generation } = object.metadata;
   const claims = conditions(object, verdict, undefined, undefined, wallTimeMs);
-  // Keep the list of safekeepers in the status while the cluster is unusable. If a pod disappears meanwhile, only this list still shows
-  // that its safekeeper exists. After a change of the spec, the addresses and states in the list may be wrong. So in that case keep only
-  // each safekeeper's id, pod, node and number of timelines, in `internal.foundBefore`.
+  // Keep the list of safekeepers in the status while the cluster is unusable. Otherwise the operator would forget a safekeeper whose pod
+  // disappears meanwhile. If the spec has changed, the list's addresses and states may be wrong, so keep only a reduced list, in
+  // `internal.foundBefore`.
   const safekeepers = object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined;
   const foundBefore = lastFound(object.status).map(({ id, pod, node, timelines }) => ({ id, pod, node, timelines }));
   return {

@@ -167,10 +167,11 @@ function judgeFaults(
 }
 
 /**
- * Why the storm brake is on, for the cluster's message. Undefined if the brake is off, or if it delays nothing. The brake stops only
- * recoveries, so it delays nothing if both of these are true:
- * - At least one timeline is being healed in another way: by a rescue, or by a pod restart that restores a sealed replica.
- * - Every other degraded timeline is deleted, or only waits for an unreachable safekeeper, such as one that a rescue is restarting.
+ * Why the storm brake is on, for the cluster's message. Undefined if the brake is off.
+ *
+ * Also undefined if timelines are being healed despite the brake, and no other timeline needs a recovery. The brake stops neither a rescue
+ * nor a pod restart that restores a sealed replica. A timeline needs no recovery if it is deleted, or only waits for an unreachable
+ * safekeeper.
  */
 function holdingBrake({ brake }: ClusterRuntime, troubles: readonly Assessment[]): string | undefined {
   const passes = ({ reconciling }: Assessment) => reconciling === 'Rescuing' || reconciling === 'ReplicaSealed';
@@ -305,8 +306,8 @@ function describeUnreachable(
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
   }
-  // A pod that has not reported its id is usually the new pod of an unreachable safekeeper. So name such pods only if they outnumber the
-  // unreachable safekeepers.
+  // Avoid naming one safekeeper twice: a pod that has not reported its id usually belongs to one of the unreachable safekeepers. So name
+  // these pods only if there are more of them than unreachable safekeepers.
   const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
   const cause = rootTrouble(unidentified) ?? first;
   const problem =
@@ -338,9 +339,8 @@ function nameByKind(all: ReadonlyArray<{ readonly kind: string; readonly name: s
 }
 
 /**
- * The conditions and the message of a cluster in which all safekeepers respond, but some timelines lack a replica. The cluster's condition
- * `Ready` gets the reason `ReplicaLost` if any timeline has that reason. Otherwise `Ready` gets the timelines' reason that comes first in
- * the alphabet.
+ * The conditions and the message of a cluster in which all safekeepers respond, but some timelines lack a replica. The condition `Ready`
+ * takes its reason from these timelines: `ReplicaLost` if one of them has it, or else the first in alphabetical order.
  */
 function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): ClusterVerdict {
   const reasons = (type: 'ready' | 'stalled' | 'reconciling') =>

@@ -18,7 +18,7 @@ export type RecoveryResult =
       readonly kind: 'Recovered';
       readonly fromLsn: Lsn;
       readonly toLsn: Lsn;
-      /** The statuses of the replicas, as last read before the pull. The recipient's status was read after the pull. */
+      /** The replicas' statuses. The recipient's is from after the pull, and the others are from the last read before the pull. */
       readonly reads: Observation;
     }
   /** The operator read everything again, and found that the plan was no longer valid. Nothing was pulled, and a new plan is needed. */
@@ -168,10 +168,9 @@ async function verify(
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
-    // The copy has failed verification, so later reconciles must see it as incomplete. They compare its end with the position that is
-    // stored here, so store a position that the copy has not reached: at least one byte past its end, in its own last term. The LSN that
-    // the pull was meant to reach would not always do. For example, a copy that ends at 0/500 in term 4 is past 0/400, but is incomplete if
-    // it should have reached 0/400 in term 5.
+    // Make sure that later reconciles see this failed copy as incomplete. They check whether it has reached the position in `promised`, so
+    // put that position past the copy's end. The pull's target LSN alone would not always do: a copy can be past that LSN and still fail
+    // verification, because its WAL ends in too old a term.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',

@@ -110,8 +110,8 @@ export async function refuseCopy(
 }
 
 /**
- * Marks one of the old replicas as damaged if the comparison before the pull found wrong bytes in its WAL. Call this function only after
- * the new copy was verified. A recovery needs a minimum number of intact replicas, and marking one earlier could leave too few.
+ * Marks a witness's replica as damaged if the comparison before the pull found wrong bytes in its WAL. At most one replica is marked. Call
+ * this function only after the new copy was verified, or the recovery could be left with too few intact replicas.
  */
 function markSuspect({ comparisons, tracking }: Compared): void {
   const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));
@@ -125,9 +125,8 @@ async function readBack(
 ): Promise<DiskEvidence | undefined> {
   const client = cluster.safekeepers.get(copy.recipient)?.client;
   if (client === undefined) return undefined;
-  // If the donor's WAL was not compared before the pull, the donor has that WAL only in remote storage (it is offloaded). The pull has then
-  // copied the WAL within remote storage, and a safekeeper reports no error if such a copy fails. So check that the new replica's segments
-  // exist.
+  // A donor without digests is offloaded: it has its WAL only in remote storage, and the pull has copied the WAL there. A safekeeper
+  // reports no error if such a copy fails, so check that the new replica's segments exist.
   if (comparisons.every(({ digests }) => !digests.has(copy.donor))) {
     const evidence = await readDisk(client, timeline, signal, true);
     return evidence.kind === 'Missing' ? evidence : undefined;

@@ -43,7 +43,7 @@ export interface FailedMigration extends Pick<Migration, 'kind'> {
   readonly problem: string;
 }
 
-/** The storage controller is unreachable. */
+/** A period in which the storage controller is unreachable. */
 export interface Outage {
   /** Monotonic time in ms at which the storage controller became unreachable. */
   readonly sinceMs: number;
@@ -169,8 +169,8 @@ export class Migrations {
     this.running.add(key);
     this.objections.delete(key);
     const isRepeated = this.isConfirmed(key, migration.target);
-    // Forget the member list that the storage controller reported after this timeline's last migration. If the new migration has the same
-    // list as its target, the old report would make the new migration look finished before it has run.
+    // Forget the members that the storage controller confirmed for the timeline's last migration. If the new migration leads to the same
+    // members, it would otherwise look finished before it has run.
     this.confirmed.delete(key);
     void this.run(key, timeline, { ...migration, isRepeated }, areReachable).finally(() => {
       this.running.delete(key);
@@ -220,9 +220,8 @@ export class Migrations {
       if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
       else await this.migrate(timeline, target, request.signal);
       this.markReachable();
-      // The storage controller has reported success. If it had already done so for the same members (`isRepeated`), the earlier request has
-      // evidently not changed the replicas, so count a failure. If this request did change them, the next reconcile sees that no migration
-      // is needed, and forgets the failure.
+      // Count a repeated request as failed, although the storage controller has reported success. The same request has succeeded before
+      // without changing the replicas. If it did work this time, the next reconcile sees that and forgets the failure.
       if (isRepeated) this.fail(key, kind, NO_EFFECT);
       else this.failures.delete(key);
       this.confirmed.set(key, setKey([target]));

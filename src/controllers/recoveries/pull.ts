@@ -85,9 +85,9 @@ export async function createUnwritten(
 }
 
 /**
- * Each replica has a list of the partial segments that it has uploaded to remote storage. A pull copies the donor's list to the new
- * replica, and this function clears the copied list. Call the function right after the pull. Otherwise the recipient would delete the
- * donor's partial segments when it first uploads one of its own, which may happen at any time.
+ * Keeps the recipient from deleting the donor's partial segments in remote storage. Each replica has a list of the partial segments that it
+ * has uploaded, and deletes them after its next upload. A pull copies the donor's list too, so this function clears the new replica's list.
+ * Call it right after the pull, because the recipient may upload at any time.
  */
 async function clearInheritedUploads(
   { timeline, log }: { readonly timeline: TenantTimelineId; readonly log: Logger },

@@ -151,10 +151,8 @@ async function hasDonorTermChanged(
 }
 
 /**
- * Wraps `objection`, the function that asks the API server whether the SafekeeperCluster and the SafekeeperTimeline still allow the
- * recovery. The wrapper remembers the answer "allowed" for `CURRENT_MS`, and never remembers a refusal. So a recovery that has asked just
- * before it queued for its pull need not ask again at the front of the queue, where waiting for the API server would hold up other
- * recoveries.
+ * Adds a cache to `objection`, which asks the API server whether the recovery is still allowed. Only the answer "allowed" is cached, for
+ * `CURRENT_MS`. This usually saves a request right before the pull, when waiting for the API server would hold up the queued recoveries.
  */
 function cachedPermission(
   objection: RecoveryOrder['objection'],
@@ -189,8 +187,8 @@ async function withTimeout<Value>(
 interface Ready {
   readonly turn: Turn;
   /**
-   * Since when the recipient's replica has been lost, as noted before the fence was raised. If that time has changed by the pull, the
-   * replica's state has changed, and the recovery is discarded.
+   * Since when the recipient's replica has been lost. The time is noted before the fence, and looked up again before the pull. A different
+   * time means that the replica's state has changed in between, so the recovery is discarded.
    */
   readonly lostSinceMs: number | undefined;
   readonly raisedAtMs: number;

@@ -35,8 +35,8 @@ export class Backlog {
   }
 
   advance(passedMs: number): void {
-    // A waiting timeline is read either to begin its recovery, or just to refresh its state. Compute how many refreshes are allowed now.
-    // Reads that begin a recovery use up the same allowance, so there are no refreshes while recoveries begin in quick succession.
+    // Compute how many waiting timelines may now be read just to refresh their state. Subtract the reads that were made to begin a
+    // recovery, so that refreshes stop while many recoveries begin.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

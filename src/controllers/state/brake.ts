@@ -5,9 +5,9 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Computing the storm brake may visit every lost replica, so the result is cached, and for longer when the loss is large. For each
- * `LOSSES_PER_CHANGE` timelines that lack a replica, the result outlives one change of the `TimelineTable`. With 1,000 such timelines, the
- * brake is computed again after about 10 changes, or at the next scan.
+ * Decides how long the storm brake's state is cached. Computing the state may visit every lost replica, so a larger loss gets a longer
+ * cache time. The state is reused for one more change of the `TimelineTable` per this many timelines that lack a replica, but never past
+ * the next scan.
  */
 const LOSSES_PER_CHANGE = 100;
 

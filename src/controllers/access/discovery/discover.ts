@@ -117,8 +117,8 @@ export async function foundBefore(
   const { observedGeneration, safekeepers = [], protection, internal } = object.status ?? {};
   if (observedGeneration === generation && safekeepers.length > 0)
     return valuesById(safekeepers, ({ url, podUid }) => ({ url, podUid }));
-  // Also take safekeeper ids from `status.internal.places`, as a fallback for a status written by release 0.3.0. That release dropped the
-  // list `status.safekeepers` whenever the spec was unusable.
+  // Release 0.3.0 dropped `status.safekeepers` whenever the spec was unusable. In case that release wrote this status, also take the
+  // safekeepers' ids from `status.internal.places`.
   const listed = lastFound(object.status);
   const places = protection?.outages === undefined ? [] : internal?.places;
   const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));

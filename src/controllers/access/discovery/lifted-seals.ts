@@ -7,9 +7,8 @@ import type { Pod } from '../../../protection/pods/pod.ts';
 
 export interface Lifted {
   /**
-   * When the init container `restore` finished its last run in this pod. The pod annotation that lists the seals removed by a person
-   * contains such a time too. If the two times differ, the annotation is ignored, because `restore` has run again and may have sealed the
-   * same timelines again.
+   * When the init container `restore` last finished in this pod. The annotation that lists the removed seals is valid only if it has this
+   * time. Otherwise `restore` has run again since the removal, and may have sealed the same timelines again.
    */
   readonly reportedAt: string;
   readonly timelineIds: readonly string[];

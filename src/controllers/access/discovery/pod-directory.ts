@@ -72,7 +72,7 @@ interface Shortfall {
   readonly podCount: number;
   /** Names of the pods that have never reported a safekeeper id. */
   readonly strangers: readonly string[];
-  /** Monotonic time of that search. */
+  /** Monotonic time at which the pods were counted. */
   readonly atMs: number;
 }
 
@@ -237,11 +237,11 @@ export class PodDirectory {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
     // The same pod now has a new address, so no old process is left at the former address.
     if (home.podUid === pod.uid) return undefined;
-    // A pod of this cluster has reported an id at the safekeeper's old address, so that address needs no further check. If the id is a
-    // different one, the old process is gone. If the id is the same, `refresh` already reports that two pods have this id.
+    // No check is needed if the pod at the safekeeper's old address has reported an id. A different id means that the old process is gone.
+    // The same id means that two pods share it, and `refresh` reports that conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // A pod of this cluster has the safekeeper's old address, but has not reported an id. If the UID of the safekeeper's old pod was not
-    // stored, this pod could be the old pod. To be safe, assume in that case that the safekeeper's old process still runs there.
+    // The pod at the safekeeper's old address has not reported an id. Unless the old pod's UID is known, this could be the old pod. So
+    // without that UID, assume that the old process still runs.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();

@@ -43,8 +43,8 @@ export class PodWatch {
   readonly restarts = new PlannedRestarts();
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
   /**
-   * For each pod UID, the number of the last run of the safekeeper's container that has ended. Runs are numbered from 0. For example, a pod
-   * with 3 restarts is in run 3, so its value is 2. A deleted pod has the value Infinity.
+   * For each pod UID, the last run of the safekeeper's container that has ended. A run's number is the pod's restart count during that run.
+   * The value is Infinity for a deleted pod.
    */
   private readonly ended = new Map<string, number>();
   /** The pod whose annotation stores the lock that lets only one safekeeper pod stop at a time. The code calls that lock the *turn*. */
@@ -136,7 +136,8 @@ export class PodWatch {
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
     if (id === undefined) return;
     if (isOrdered) this.restarts.noteOrder(id, uid, clock);
-    // A restart counts as planned only if it stops just one pod, and that pod was ready. Any other restart is reported as an outage.
+    // A restart counts as planned only if the pod was ready. Extra pods that are deleted together with the main one do not count as
+    // planned, and are reported as outages.
     if (((isOrdered && turn[0] === uid) || isEvicted === true) && isReady(pod)) this.restarts.begin(id, uid, clock);
   }
 

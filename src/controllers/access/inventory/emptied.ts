@@ -22,8 +22,8 @@ export class EmptiedCluster {
   }
 
   /**
-   * Updates `count` from a scan. `count` covers only the missing timelines whose ids are unknown, because a timeline with a known id
-   * reports its own loss.
+   * Updates the number of missing timelines (`count`) from a scan. Timelines whose ids are known are left out, because their loss is
+   * reported separately.
    * - `expected` has the safekeepers that should respond. It is empty until the operator has identified all safekeepers.
    * - `namedCount` is the number of timelines whose ids the operator knows.
    */
@@ -40,11 +40,11 @@ export class EmptiedCluster {
       if (listedCount === 0) this.count = Math.max(this.count, Math.max(0, ...counts) - namedCount);
       this.listedBefore = undefined;
     }
-    // `count` is only for missing timelines whose ids are unknown. Once the storage controller has said which timelines belong on each
-    // safekeeper, all ids are known, and each missing timeline is reported on its own.
+    // The ids of all missing timelines are known once the storage controller has said which timelines belong on each safekeeper.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
-    // End the alarm about missing timelines when their ids are known, or when a safekeeper again lists as many timelines as were missing.
-    // The return of just a few timelines is not enough, because computes may have created those again, empty.
+    // End the alarm in two cases:
+    // - The missing timelines' ids are known, so that each loss is reported separately.
+    // - A safekeeper lists as many timelines as were missing. Fewer are not enough, because computes may have created a few again, empty.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

@@ -157,7 +157,10 @@ async function scanSafekeeper(
   }
 }
 
-/** Reuses the previous map when the list has not changed, so that nothing that depends on it has to be rebuilt. */
+/**
+ * Reads a safekeeper's list of timelines. If the list is unchanged, returns the previous map (`known`), so that data derived from that map
+ * need not be rebuilt.
+ */
 async function listTimelines(
   client: SafekeeperHandle['client'],
   known: SafekeeperView['timelines'],

@@ -1,7 +1,6 @@
-// To make a pageserver upload soon, a rescue shortens the tenant's `checkpoint_timeout` to `1s 1ms`. No person would choose that value, so
-// the operator recognizes it as its own. The tenant's original setting is encoded in extra micro- and nanoseconds: for example, an original
-// `10m` (600 seconds) gives `1s 1ms 602ns`. So any operator process can put the original setting back, even if the rescue's
-// SafekeeperTimeline is gone.
+// To make a pageserver upload soon, a rescue shortens the tenant's `checkpoint_timeout` to about `1s 1ms`. No person would choose that
+// value, so the operator recognizes it as its own. A few extra micro- and nanoseconds encode the tenant's original setting. So any operator
+// process can put the original setting back, even if the rescue's SafekeeperTimeline is gone.
 
 const FORCED = /^1s 1ms(?: (\d+)us)?(?: (\d+)ns)?$/;
 const SECONDS = { days: 86_400, day: 86_400, h: 3_600, m: 60, s: 1 } as const;

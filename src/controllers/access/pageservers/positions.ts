@@ -42,8 +42,9 @@ interface Known extends PageserverPosition {
    * Whether the pageserver is known to have the same WAL history as the replicas.
    * - `Advanced`: yes, because the pageserver has just read WAL from the replicas.
    * - `Checked`: yes, because the replicas' WAL was checked at the pageserver's position.
-   * - `Outdated`: unknown, because the replicas may have changed, for example in a restart of a safekeeper. If the pageserver's next
-   *   position is higher, the answer is still unknown: the pageserver may have read that WAL before the replicas changed.
+   * - `Outdated`: unknown, because the replicas may have changed, for example in a restart of a safekeeper. The next fetched position
+   *   cannot make this `Advanced`, because the pageserver may have advanced before the replicas changed.
+   * - undefined: unknown.
    */
   fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
@@ -116,9 +117,9 @@ export class Positions {
   }
 
   /**
-   * Keeps the alarm about a stuck pageserver on across a restart of the operator. True if the previous operator process had raised that
-   * alarm, and this process has not yet read the positions of all tenants. Meanwhile, a pageserver that is behind the replicas counts as
-   * stuck at once, not only after `STUCK_MS`.
+   * True if the previous operator process reported a stuck pageserver, and this process has not yet read the positions of all tenants.
+   * While this is true, a pageserver that is behind the replicas counts as stuck at once, not only after `STUCK_MS`. That way the alarm
+   * stays on when the operator restarts.
    */
   get mayStillBeStuck(): boolean {
     return this.options.wasStuck === true && !this.hasSwept;
@@ -198,9 +199,9 @@ export class Positions {
   }
 
   /**
-   * True if the pageserver has stopped at `lsn`, and the operator has yet to check that the replicas' WAL fits the pageserver's at that
-   * LSN. This needs a recent response from the pageserver. If the last response is too old, the method returns false and sends a new
-   * request. `onStill` is called if the new response shows the pageserver still at `lsn`.
+   * Whether the operator still has to check that the replicas and the pageserver have the same history. True only if a recent response
+   * shows the pageserver standing still at `lsn`. If the last response is too old, the method returns false and asks the pageserver again.
+   * It then calls `onStill` if the pageserver is still at `lsn`.
    */
   standsUnchecked(timeline: TenantTimelineId, lsn: Lsn, onStill: () => void): boolean {
     const known = this.knownAt(timeline, lsn);
@@ -227,11 +228,11 @@ export class Positions {
   }
 
   /**
-   * Schedules a new read of the pageservers' positions in all tenants. Call it in two cases:
-   * - A safekeeper may have just started. Its disk may have been rolled back to a snapshot. The pageservers' positions can reveal that the
-   *   replicas now lack WAL.
-   * - A majority of the safekeepers may have stopped. If they return with empty disks, a compute can at once write new WAL in place of the
-   *   last commits. To notice that loss, the operator must already know at which LSN those commits ended.
+   * Schedules a new read of the pageservers' positions in all tenants. The positions show how far the commits reach, and so reveal replicas
+   * that have lost WAL. Call this method in two cases:
+   * - A safekeeper may have just started. Its disk could have been rolled back to a snapshot.
+   * - A majority of the safekeepers may have stopped. The positions are needed before these safekeepers return: if their disks are empty, a
+   *   compute can at once write new WAL in place of the last commits.
    */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
@@ -391,8 +392,8 @@ function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: 
  * Whether the timeline's replicas should be compared with the pageserver again. That is so in three cases:
  * - The pageserver's position has moved.
  * - The replicas may have changed.
- * - The number of branches has changed. Example: between two reads, the pageserver advances from 0/100 to 0/400, creates a branch there,
- *   crashes, and falls back to 0/100. Only the new branch shows that the WAL has reached 0/400.
+ * - The number of branches has changed. A new branch can reveal WAL that the position does not show: the pageserver may have advanced,
+ *   created the branch, and then crashed and fallen back to its old position.
  */
 function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
   return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;

@@ -54,7 +54,7 @@ export class ShardDirectory {
     return this.last.problem;
   }
 
-  /** The current problem, if it has lasted longer than a pageserver's restart. */
+  /** Why the pageservers' shards cannot be listed. Undefined until the problem has lasted longer than a pageserver takes to restart. */
   get lastingProblem(): string | undefined {
     return this.listedAtMs - this.troubleSinceMs >= LASTING_MS ? this.problem : undefined;
   }
@@ -70,9 +70,8 @@ export class ShardDirectory {
   }
 
   /**
-   * A message that says that the tenant may have moved to a pageserver that does not respond. Undefined if there is no such doubt. The
-   * positions read from the tenant's known pageservers are useful despite the doubt: a pageserver reads only committed WAL, so the commits
-   * reach at least that far.
+   * Returns a warning if the tenant may have moved to a pageserver that does not respond. The positions from the tenant's known pageservers
+   * may then be out of date. They still show how far the commits reach at least, because a pageserver reads only committed WAL.
    */
   doubtAbout(tenant: TenantId): string | undefined {
     if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;

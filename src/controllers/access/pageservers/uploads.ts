@@ -117,11 +117,9 @@ export class Uploads {
   }
 
   /**
-   * A pageserver never uploads WAL in which no record changes data. This method checks whether the timeline ends in such WAL, and whether
-   * the pageserver may forget it. The result is:
-   * - `Droppable`: the timeline ends in such WAL, and the pageserver may forget it.
-   * - `Needed`: the timeline ends in such WAL, but the pageserver must keep it. One of the tenant's branches begins in WAL that is not
-   *   uploaded.
+   * Checks whether the timeline ends in *empty* WAL, in which no record changes data. A pageserver never uploads such WAL. The result is:
+   * - `Droppable`: the timeline ends in empty WAL, and the pageserver may forget that WAL.
+   * - `Needed`: the pageserver must keep the empty WAL, because one of the tenant's branches begins in WAL that is not uploaded.
    * - undefined: all WAL is uploaded, or the rest of the WAL changes data, or the tenant is sharded.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
@@ -130,9 +128,9 @@ export class Uploads {
   }
 
   /**
-   * Makes the pageserver forget the WAL that it has not uploaded, if that WAL changes no data. For that, the pageserver reloads the tenant,
-   * which takes *all* the tenant's timelines back to their last upload. So the method does nothing if another timeline would lose data.
-   * Another timeline is safe if `hasQuorum` is true for it, because the pageserver can read its WAL from the safekeepers again.
+   * Makes the pageserver forget the WAL that it has not uploaded, if that WAL changes no data. This takes a reload of the tenant, which
+   * sets *all* its timelines back to their last upload. So the method does nothing if another timeline would lose data. A timeline with a
+   * quorum (`hasQuorum`) loses nothing, because the pageserver can read its WAL from the safekeepers again.
    */
   async dropEmptyRecords(
     { tenantId, timelineId }: TenantTimelineId,
@@ -166,8 +164,7 @@ export class Uploads {
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // Return false for a sharded tenant. Only an unsharded tenant has the problem that WAL without data changes never counts as uploaded. A
-    // shard advances its uploaded LSN past such WAL by itself.
+    // Skip a sharded tenant. Its shards count WAL that changes no data as uploaded, so such WAL is a problem only for unsharded tenants.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))
@@ -176,8 +173,8 @@ export class Uploads {
     const open = await listOpen();
     if (open.length === 0 || open.some((each) => each.flushedLsn > each.uploadedLsn)) return false;
     for (const each of open) if (await shard.client.hasLayersInMemory(shard, each.timelineId, signal)) return false;
-    // Read the positions again, and require them to be unchanged: the pageserver may have flushed a layer from memory
-    // during these checks.
+    // Make sure that the positions have not changed. If the pageserver wrote data from memory to disk between the checks above, both checks
+    // may have missed that data.
     return isDeepStrictEqual(await listOpen(), open);
   }
 

@@ -67,8 +67,8 @@ interface LookaheadLimits {
 }
 
 /**
- * Some recoveries prepare while others pull, so that the next recovery is ready whenever a pull ends. That is needed because the
- * preparation (checking disks, fencing, reading statuses and comparing WAL) takes longer than a small pull.
+ * More recoveries may be under way than may pull at once, so that the next one is already prepared when a pull ends. The preparation
+ * (checking disks, fencing, reading statuses and comparing WAL) takes longer than a small pull.
  */
 const RECOVERIES: LookaheadLimits = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
 const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
@@ -211,8 +211,8 @@ export class Admission {
   }
 
   /**
-   * Estimates from the timelines' sizes how long a pull takes. A pull's duration decides how many recoveries may prepare in advance, and
-   * there is no measured duration until the first pull has ended.
+   * Guesses from the timelines' sizes how long a pull takes, for use until the first pull has been timed. The duration decides how many
+   * recoveries may prepare in advance.
    */
   private guessPullMs(): number {
     const sizeBytes = Math.max(0, ...[...this.running.values()].map(({ sizeBytes }) => sizeBytes));
@@ -228,8 +228,8 @@ export class Admission {
   private budget(): ConcurrencyBudget<Ticket> {
     const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
     const budget = new ConcurrencyBudget(this.limitsFor(RECOVERIES), [], isFree);
-    // Count a recovery that only has its copy left to verify against a second set of limits (`spare`), so that it does not hold up the next
-    // pull. Verifying a large copy takes seconds.
+    // Verifying a large copy takes seconds, and should not hold up the next pull. So recoveries that are verifying count against a separate
+    // budget (`spare`), as long as it has room.
     const spare = new ConcurrencyBudget(this.limits, []);
     for (const ticket of this.running.values())
       (this.verifying.has(ticket) && spare.has(ticket) ? spare : budget).take(ticket);

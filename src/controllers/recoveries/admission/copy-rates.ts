@@ -56,7 +56,7 @@ export class CopyRates {
       while (this.usedUntilMs.get(recipient) === untilMs && !this.isFree(recipient));
       if (this.usedUntilMs.get(recipient) === untilMs) this.onFree();
     };
-    // The wait is rejected only when the cluster is closed, which needs no handling.
+    // Ignore the error: `clock.sleep` rejects only when the operator has stopped managing the cluster.
     announceEnd().catch(() => undefined);
   }
 }
