@@ -34,8 +34,8 @@ export function findInvalidated(
   const { changed, restarted } = compareScans(before, now);
   const unread: TimelineRecord[] = [];
   const stillContradicted: TimelineRecord[] = [];
-  // A safekeeper can lack a timeline only if it lists fewer timelines than the operator knows (`records`), because `records` includes every
-  // listed timeline. So search only these shorter lists.
+  // To save time, look for missing timelines only on the safekeepers that list fewer timelines than the operator knows. A safekeeper that
+  // lists the same number has them all, because the operator knows every listed timeline.
   const incomplete = reachable.filter(({ timelines }) => timelines?.size !== records.size);
   for (const record of records.values()) {
     const isUnlisted = (id: SafekeeperId) =>

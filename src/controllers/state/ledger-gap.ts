@@ -40,17 +40,18 @@ export class LedgerGap {
   }
 
   /**
-   * Whether the ledger has turned out to be up to date, although the cluster's status did not say so. The proof is a ledger entry that is
-   * at least as recent as the status. The ledger may then rightly have more timelines than the status has counted.
+   * Whether the ledger was up to date after all. That is proved if one of its entries is at least as recent as the count of timelines in
+   * the cluster's status. Timelines that the count does not include may then simply be new, rather than deleted.
    */
   get isDisproved(): boolean {
     return this.lastReadAtMs >= this.countedAtMs;
   }
 
   /**
-   * Call it with every entry of an outdated ledger. Returns true if the entry's timeline may have been deleted since the entry was written.
-   * Such an entry goes to `unconfirmed`, and the caller must not add it to the `TimelineTable` yet. `isNamed` means that the timeline is
-   * known to exist, because the cluster's status or a SafekeeperTimeline mentions it too.
+   * Holds back an entry of an outdated ledger if its timeline may have been deleted since. Returns true in that case, and the caller must
+   * not add the timeline to the `TimelineTable` yet. Call it for every entry.
+   *
+   * Pass true for `isNamed` if the cluster's status or a SafekeeperTimeline mentions the timeline, which shows that the timeline exists.
    */
   withhold(key: string, entry: LedgerEntry, isNamed: boolean): boolean {
     if (this.isDisproved) return false;

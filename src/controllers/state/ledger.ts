@@ -31,9 +31,8 @@ export interface PageStore {
  */
 export const JOURNAL_ENTRIES_MAX = 4_000;
 /**
- * Entries that have stopped changing are normally moved from the ledger's ConfigMap for recent changes (the *journal*) to a long-term
- * ConfigMap. They are not moved while the journal has at most this many of them. So few entries take under 10 KiB, which is not worth an
- * extra write.
+ * Up to this many unchanged entries may stay in the ledger's ConfigMap for recent changes (the *journal*). They take under 10 KiB, so
+ * moving them to the long-term ConfigMaps is not worth an extra write.
  */
 export const SMALL_JOURNAL_ENTRIES = 50;
 
@@ -57,9 +56,8 @@ export class Ledger {
   /** A digest of this cluster's data in each of the ledger's ConfigMaps, as it was last read or written. */
   private readonly digests = new Map<number, string>();
   /**
-   * Measures wasted writing. The ledger's ConfigMap for recent changes is always written whole, including entries that have not changed.
-   * For each long-term ConfigMap, this map counts how often entries that belong there were rewritten unchanged. When a count is high
-   * enough, `compact` moves those entries to their long-term ConfigMap.
+   * Counters that tell `compact` when to move entries from the ledger's ConfigMap for recent changes to a long-term ConfigMap. There is one
+   * counter for each long-term ConfigMap. It grows by one whenever a save rewrites an unchanged entry that could be moved there.
    */
   private readonly repeats = new Map<number, number>();
   /** The timelines whose changes the last save has stored. */
@@ -125,12 +123,11 @@ export class Ledger {
   }
 
   /**
-   * Moves entries from the ledger's ConfigMap for recent changes (the *journal*) to the long-term ConfigMaps (the *shards*). Call it after
-   * each `save`. Returns the number of shards written. A failure loses no entry.
+   * Moves unchanged entries from the ledger's ConfigMap for recent changes (the *journal*) to the long-term ConfigMaps (the *shards*), so
+   * that later saves need not rewrite them. Call it after each `save`. Returns the number of shards written. A failure loses no entry.
    *
-   * Each write of the journal also rewrites its unchanged entries. A shard is written once that waste equals the cost of writing the shard.
-   * Example: an average shard has 1,000 entries, and the journal has 100 unchanged entries of one shard. That shard is written after 10
-   * saves. So writing the shards at most doubles the amount of data that is written.
+   * Writing a shard is costly too. So entries are moved only once rewriting them in the journal has cost as much as one write of an average
+   * shard. That way, the shards at most double the amount of data that is written.
    */
   async compact(signal: AbortSignal): Promise<number> {
     const unchanged = [...this.journal].filter((key) => !this.lastChanged.has(key));

@@ -24,9 +24,9 @@ export interface Loss {
    */
   readonly unloadableUntilMs?: number | undefined;
   /**
-   * Set if a rescue could not create a new replica because the timeline's directory already exists. The directory probably holds a seal,
-   * the placeholder that `restore` leaves for a timeline that it could not copy. The operator learns of seals only from the report of
-   * `restore`, and a pod that has started without `restore` has no such report.
+   * Set if the replica is probably sealed, although its pod reports no seal. The operator concludes that when a rescue cannot create the
+   * replica because the timeline's directory already exists. Only `restore` reports seals, so a pod that has started without `restore`
+   * never reports one.
    */
   readonly hasUnreportedSeal?: true;
 }
@@ -56,9 +56,9 @@ const CLOCK_STEP_MS = 5_000;
 type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
 
 /**
- * Returns the `Loss` for a replica that its safekeeper has just reported as missing. `known` is the earlier `Loss`, if any, and `process`
- * is the start time of the safekeeper's process. If that process is still the same, the result is `known`. Otherwise the safekeeper may
- * have restarted, and only the time at which the loss began is kept.
+ * Creates or updates the `Loss` for a replica that its safekeeper has just reported as missing. `process` is the safekeeper's start time.
+ * The earlier `Loss` (`known`) is returned unchanged if the safekeeper has not restarted since. If it may have restarted, the new `Loss`
+ * keeps only the time at which the loss began.
  */
 export function reportedLoss(known: Loss | undefined, process: ProcessStart | undefined, clock: Now): Loss {
   if (known !== undefined && process !== undefined && known.process === process) return known;

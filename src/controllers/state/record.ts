@@ -96,8 +96,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * When this operator process learned that the end of the timeline's WAL was given up, for example in a rescue (monotonic time in ms).
-   * `branches.cutLsn` is the LSN at which the WAL was cut off. Negative infinity if an earlier operator process stored that LSN.
+   * Monotonic time in ms at which the operator learned that the timeline's WAL after `branches.cutLsn` was given up, for example in a
+   * rescue. Negative infinity if the operator learned that before its own last restart.
    */
   get cutAtMs(): number {
     return this.lastCutAtMs ?? Number.NEGATIVE_INFINITY;
@@ -172,9 +172,9 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * At the operator's start, adds the timeline's entry in the ledger to what was already read from a Kubernetes status.
-   * - Members: the status wins if it has them, because a change reaches the status sooner than the ledger.
-   * - WAL positions: the two are merged, because the positions in a status may be an hour old.
+   * Loads the timeline's ledger entry when the operator starts. Some facts may already have been loaded from a Kubernetes status:
+   * - Members from the status are kept, because a change reaches the status sooner than the ledger.
+   * - WAL positions from the status are merged with the ledger's, because those in the status may be an hour old.
    */
   inherit({ memberFacts, packed }: LedgerEntry): void {
     if (this.currentMemberFacts === NO_MEMBER_FACTS) this.currentMemberFacts = shared(memberFacts);
@@ -227,16 +227,15 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Called when a person has deleted the timeline's SafekeeperTimeline, which tells the operator to accept the timeline's current state. If
-   * a majority of the members still has a replica, the timeline counts as alive again, even if a safekeeper has reported it as deleted. The
-   * operator keeps its list of the timeline's members.
+   * Accepts the timeline's current state. A person asks for that by deleting the timeline's SafekeeperTimeline. If a majority of the
+   * members still has a replica, the operator forgets any report that the timeline was deleted. It does not forget who the members are.
    */
   accept(): void {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
-    // A hollow replica lacks WAL that it once had. If the timeline has lost its quorum, the person has accepted the loss of that WAL. So
-    // forget which replicas are hollow, and how far the WAL once reached. If the quorum is intact, forget nothing, so that the hollow
+    // If the timeline has lost its quorum, deleting the SafekeeperTimeline means that a person accepts the loss of WAL. So forget which
+    // replicas lack WAL (are hollow), and how far the WAL once reached. With an intact quorum, keep these facts, so that the hollow
     // replicas are still repaired.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
     if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)

@@ -36,8 +36,8 @@ export class RepairOutlooks {
   }
 
   /**
-   * Returns a `Deadlock` if this safekeeper's pod needs a restart to repair one timeline, but may not be restarted because of a second
-   * timeline. The second timeline cannot do without the safekeeper, and cannot be healed first.
+   * Detects that two timelines block the repair of this safekeeper: one needs the pod to be restarted, and the other cannot do without the
+   * safekeeper during the restart. It is a deadlock because the second timeline cannot be healed first. Undefined if there is no deadlock.
    */
   deadlockOf(id: SafekeeperId): Deadlock | undefined {
     return isHeld(this.of(id)) ? { refusalOfAll: this.refusalOfAll } : undefined;

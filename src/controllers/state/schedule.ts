@@ -214,8 +214,8 @@ export class CheckSchedule {
 /** Hands out all timelines of a cluster one after another, again and again. Timelines passed to `prioritize` come first. */
 class Round {
   /**
-   * The number of the current pass over all timelines. A fraction in the initial value says where the first pass begins: with 7.5, it
-   * begins in the middle of the list of timelines.
+   * The number of the current pass over all timelines. The initial value may have a fractional part, which is the share of the timelines
+   * that the first pass skips.
    */
   private rounds: number;
   private readonly table: ScheduleOptions['table'];
@@ -316,8 +316,8 @@ export async function screen(
 }
 
 /**
- * Whether to look for problems in what the safekeeper's summary of all its replicas says about this replica. That is done only for an
- * intact replica of a healthy timeline. Other timelines are read in full soon anyway.
+ * Whether the quick check for problems (`screen`) should look at the timeline's replica on safekeeper `id`. It looks only at intact
+ * replicas of healthy timelines, because all other timelines are read in full soon anyway.
  */
 function needsScreening({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
   return !isStale && verdict?.needsAttention === false && verdict.witnesses.includes(id);

@@ -60,9 +60,10 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
 }
 
 /**
- * The value of `status.internal.isConfigured`, which tells a restarted operator that the timeline has a membership configuration. The field
- * is set only while `status.baseline` has no membership generation, which would show the same. That is the case until the operator has seen
- * the timeline on all its members. `status.replicas` cannot replace this field, because the entry of a lost replica has no generation.
+ * The value of `status.internal.isConfigured`, which tells a restarted operator that the timeline has a membership configuration.
+ *
+ * The flag is needed only until `status.baseline` has a membership generation, which it gets once the operator has seen the timeline on all
+ * its members. The generations in `status.replicas` are not enough, because a lost replica has none.
  */
 export function configuredEntry({ memberFacts, positions: { baseline } }: Facts): true | undefined {
   return (memberFacts.isConfigured && (baseline?.generation ?? INVALID_GENERATION) === INVALID_GENERATION) || undefined;
@@ -132,9 +133,8 @@ function parsePosition(entry: ReplicaEntry): KnownPosition {
 export const POSITIONS_AGE_MS_MAX = 60 * 60_000;
 
 /**
- * Merges two stored copies of a timeline's facts. `facts` comes from the status of its SafekeeperTimeline. The second argument comes from
- * the cluster's status, and adds the deletions and bad replicas that `facts` lacks. `facts` can lack them if the API server has refused the
- * latest writes to the SafekeeperTimeline.
+ * Adds the deletions and bad replicas from the cluster's status (the second argument) to the `facts` from a SafekeeperTimeline's status.
+ * The SafekeeperTimeline may lack them if the API server has refused the latest writes to it.
  */
 export function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
   const stored = facts.memberFacts;
@@ -148,8 +148,8 @@ export function withWarnings(facts: Facts, { memberFacts: other, positions }: Fa
       damaged: both('damaged'),
       hadOutdatedVoters: stored.hadOutdatedVoters || other.hadOutdatedVoters,
     },
-    // If the cluster's status says that replicas are hollow (lack WAL that they once had), use only the WAL positions from the cluster's
-    // status. They record how far those replicas' WAL once reached.
+    // A hollow replica has lost WAL, and the operator must remember how far that WAL once reached. So if the cluster's status lists a
+    // hollow replica, take the WAL positions from that status alone, instead of merging them.
     positions:
       other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
     losses: facts.losses,

@@ -28,8 +28,8 @@ import { parseBaseline } from './stored-facts.ts';
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
 /**
- * The cluster's status stores at most this many timelines whose members a restarted operator could also work out by itself. An example is a
- * healthy timeline that is on all three safekeepers of a cluster of three.
+ * The maximum number of ordinary timelines that the cluster's status stores. Ordinary means that a restarted operator could work out the
+ * members by itself, as for a healthy timeline in a cluster of only three safekeepers.
  */
 const DERIVABLE_COUNT_MAX = 1_000;
 
@@ -158,7 +158,7 @@ export class StoredRecords {
   }
 }
 
-/** Groups timelines with equal facts into one entry, within the size limits of the status. */
+/** Builds the list of timelines for the cluster's status. To fit into the status, timelines with identical stored facts share one entry. */
 class Groups {
   private readonly byFacts = new Map<string, string[]>();
   /** Caches the JSON text by which timelines are grouped, because after a large loss thousands of timelines have the same facts. */

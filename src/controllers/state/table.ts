@@ -119,8 +119,8 @@ export class TimelineTable {
   }
 
   /**
-   * Right after the operator has started: at least this many timelines exist but are not in the table yet. The number comes from the counts
-   * that the previous operator process stored. It is zero as soon as one safekeeper has sent its list of timelines.
+   * A lower bound for the number of timelines that a restarted operator has not found yet. It is based on the counts of timelines that were
+   * stored before the restart. It drops to zero as soon as one safekeeper has sent its list of timelines.
    */
   get unseenCount(): number {
     const views = [...this.lastScan.views.values()];
@@ -198,11 +198,10 @@ export class TimelineTable {
   }
 
   /**
-   * Handles the timelines that appear only in an outdated ledger. Each of them was either lost or deleted (see ledger-gap.ts). Normally
-   * they are all added to the table, so that the operator reports them as lost.
+   * Adds the timelines that appear only in an outdated ledger to the table, so that the operator reports them as lost.
    *
-   * None is added if `isSurplus` returns true. That means that the ledger has more timelines than the previous operator process counted, so
-   * some must have been deleted. `isSurplus` is not asked if the ledger has turned out to be up to date.
+   * Such timelines may instead have been deleted (see ledger-gap.ts). So none is added if there would be more timelines than the previous
+   * operator process counted, which `isSurplus` checks. That check is skipped if the ledger has turned out to be up to date.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -267,11 +266,11 @@ export class TimelineTable {
   }
 
   /**
-   * Handles the deletion of the timeline's SafekeeperTimeline, by which a person accepts the timeline's state. If no safekeeper has a
+   * Called when a person has deleted the timeline's SafekeeperTimeline, which means "accept the timeline as it is". If no safekeeper has a
    * replica, the operator forgets the timeline.
    *
-   * The exception is a timeline whose data on the pageserver is corrupt, because the pageserver has mixed two WAL histories. The operator
-   * keeps all it knows about such a timeline, because it could not detect the corruption a second time.
+   * Nothing is forgotten if the pageserver has joined two histories of this timeline. The pageserver's data is then corrupt, and the
+   * operator could not detect that a second time.
    */
   accept(record: TimelineRecord): void {
     record.showBy(undefined);
@@ -286,8 +285,8 @@ export class TimelineTable {
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
     if (verdict?.having.length !== 0) return;
     const possible = [...verdict.unanswered.filter(hasNoList), ...this.listers(record).map(({ id }) => id)];
-    // `possible` has the safekeepers that may still have a replica. Forget the timeline only if there are none. A safekeeper that was
-    // replaced does not count once the timeline has moved to its successor, because the replaced safekeeper may never respond again.
+    // Forget the timeline only if no safekeeper can still have a replica. Ignore a replaced safekeeper once the timeline has moved to the
+    // successor, because the replaced safekeeper may never respond again.
     const { replaced, hasMoved } = record.memberFacts;
     if (possible.every((id) => hasMoved && replaced.includes(id))) this.remove(record);
   }
@@ -308,13 +307,12 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // An outdated ledger may still list deleted timelines. To find out, count: if the previous operator process knew 100 timelines, and the
-    // ledger brings the total to 103, some were deleted. Count before this scan adds timelines to the table, because newly created
-    // timelines would raise the total too.
+    // Detect deleted timelines in an outdated ledger: with them, there would be more timelines than the previous operator process counted.
+    // Check that before this scan adds timelines to the table, because newly created timelines would raise the total too.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
-    // The safekeepers that once had timelines, and are no longer in the cluster. If this scan lists a timeline whose members are unknown,
-    // any of these safekeepers may have been a member.
+    // Find the safekeepers that once had timelines, but have left the cluster. For a timeline whose members are unknown, the operator has
+    // to assume that each of them had a replica.
     const departed = this.holders().filter((id) => !now.views.has(id));
     for (const { id, timelines } of reachable) {
       const isInherited = before.views.get(id)?.timelines === undefined && (this.lastCounts.get(id) ?? 0) > 0;
@@ -354,8 +352,8 @@ export class TimelineTable {
   }
 
   /**
-   * The lost replicas that count when the operator decides whether so much has failed that recoveries must stop (the storm brake). A
-   * replica counts only if it once existed, and if its timeline can still be restored.
+   * The lost replicas that count towards the storm brake, which stops recoveries when too much fails at once. Replicas that never existed
+   * are left out, and so are timelines that cannot be restored.
    */
   *lostReplicas(): Generator<LostReplica> {
     for (const record of this.withLosses) {
@@ -375,8 +373,8 @@ export class TimelineTable {
   }
 
   /**
-   * Whether the safekeeper is *verified*. That requires two things, both observed since the safekeeper's process started: all its replicas
-   * are intact, and the computes of its timelines stream WAL to it.
+   * Whether the operator has seen the safekeeper fully working since its last start: all its replicas are intact, and the running computes
+   * of its timelines stream WAL to it. The cluster's status shows the result as `verified`.
    */
   isVerified(id: SafekeeperId): boolean {
     if (this.lastScan.views.get(id)?.state.kind !== 'Reachable') return false;
@@ -403,7 +401,7 @@ export class TimelineTable {
     return this.allMemberFacts().some(mayName);
   }
 
-  /** Safekeepers that hold timelines without a membership configuration. */
+  /** The safekeepers that have had a replica of any timeline. Deleted timelines and those with a membership configuration do not count. */
   private holders(): SafekeeperId[] {
     const held = this.allMemberFacts().flatMap(({ isConfigured, holders, deletedOn }) =>
       isConfigured || deletedOn.length > 0 ? [] : holders,

@@ -210,8 +210,8 @@ export class Trackings {
   }
 
   /**
-   * Whether more than half of the `COUNT_MAX` places for timelines in progress are taken. A timeline then keeps its place only if it needs
-   * attention, not just because its status has to be kept current.
+   * Whether the operator is working on more than half as many timelines as it can (`COUNT_MAX`). To leave room for timelines that need
+   * attention, it then stops working on those that only need their status refreshed.
    */
   get isCrowded(): boolean {
     return this.all.size > COUNT_MAX / 2;

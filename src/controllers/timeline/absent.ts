@@ -23,19 +23,18 @@ export function outcomeIfAbsent(
   const { cluster, record, timeline, object, status, tracking, settings, clock } = context;
   const grace = { nowMs: clock.monotonicMs(), gracePeriodMs: settings.gracePeriodMs };
   if (plan.reason !== 'TimelineDeleted') {
-    // `wasListed` says that a safekeeper once had this timeline, so the ids in the SafekeeperTimeline are not mistyped. There are two signs
-    // of that:
+    // Look for proof that a safekeeper once had this timeline, which rules out a mistyped id in the SafekeeperTimeline. Either is enough:
     // - The operator created the SafekeeperTimeline itself.
-    // - A pod reports a seal (the placeholder that `restore` leaves) with this timeline id. That report has no tenant id, so it is used
-    //   only if the spec names no pageserver, which could confirm both ids.
+    // - A pod reports a seal for this timeline id. A seal's report lacks the tenant id, so it counts only if no pageserver is configured. A
+    //   pageserver can confirm both ids.
     const wasListed =
       isMadeByInventory(object?.metadata.labels) || (cluster.pageservers === undefined && isSealed(context));
     const exists = isNamed(context) || cluster.pageservers?.positions.ingested(timeline) !== undefined;
     return judgeNeverComplete(plan, record, { timeline, isNamed: exists, wasListed }, grace);
   }
   const { deletedOn } = record.memberFacts;
-  // If the timeline was deleted, omit the warning only if the operator will remove the SafekeeperTimeline itself. Otherwise a person has to
-  // delete that object, and needs the warning.
+  // A deleted timeline needs no warning if the operator will remove its SafekeeperTimeline. If a person has to remove that object, report
+  // the deletion, so that the person finds out.
   const isPruned = object === undefined || (isOurs(object, cluster) && cluster.spec.inventory.prune);
   if (deletedOn.length === 0 || !isPruned) return undefined;
   const ready = (record.verdict ?? status).conditions?.find(({ type }) => type === 'Ready');

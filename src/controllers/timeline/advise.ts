@@ -97,9 +97,8 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
 }
 
 /**
- * How long a timeline must have been not Ready before its status advises repairing a replica by hand, inside the running pod. That advice
- * is for pods that may not be restarted. It is delayed because the restart may soon become allowed, for example once the operator has
- * repaired the replicas on another safekeeper.
+ * If a pod may not be restarted, the status advises repairing its replica by hand, but only after the timeline has been not Ready for this
+ * long. In the meantime the restart may become allowed, for example because the operator has repaired another safekeeper.
  */
 const PATIENCE_MS = 3 * 60_000;
 

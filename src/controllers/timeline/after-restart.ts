@@ -21,9 +21,9 @@ export async function askAfterRestart(
   for (const id of reads.keys()) {
     const { backoff } = repairOutlooks.of(id);
     if (backoff === undefined || backoff.result === 'Succeeded') continue;
-    // A sealed replica is only a placeholder that waits for a copy. The pod's last repair may have skipped that copy because the timeline
-    // is deleted or has moved to other safekeepers. The operator then must not request another repair. To find out, ask the storage
-    // controller in every reconcile, even if the last repair did not list this timeline.
+    // If the replica is still sealed after a repair, ask the storage controller whether the timeline was deleted or has moved to other
+    // safekeepers. In both cases `restore` copies nothing, so the operator must not request another repair. Ask in every reconcile, even if
+    // the last repair was for other timelines.
     if (awaitsCopyOverSeal(context, reads, id)) {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = await ownership.of(id, timeline, sinceMs, signal);

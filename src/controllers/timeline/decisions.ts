@@ -32,8 +32,8 @@ export function pendingDecisions({ object, status: before, rescue }: ReconcileCo
 }
 
 /**
- * The id of a person's decision to accept the loss of some of this timeline's WAL, made for a rescue or with the annotation `force-donor`.
- * Undefined unless that decision still allows `restore` to give up WAL now.
+ * The id of the decision that currently allows `restore` to give up some of this timeline's WAL; undefined if there is none. A person makes
+ * such a decision by approving a rescue, or by setting the annotation `force-donor`.
  */
 export function decisionInForce(context: ReconcileContext): string | undefined {
   const { rescue } = context;
@@ -66,8 +66,8 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If the plan still asks for a person's decision, then no annotation that is set now has approved the proposed recovery. Count these
-  // annotations as handled, so that they cannot approve a later recovery.
+  // If the plan still asks for approval, the object's current annotations have failed to approve the proposed recovery. Mark them as
+  // handled, so that they cannot approve a later recovery by accident.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
   // The annotation `force-donor` has done its job once a majority of the replicas is intact again, so mark it as handled then. Waiting for

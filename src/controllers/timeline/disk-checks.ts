@@ -57,9 +57,9 @@ export async function checkDisks(
 }
 
 /**
- * Removes the mark "damaged" from a replica that has wrong bytes in its WAL, in two cases:
- * - Another replica is lost or lacks WAL, and has to be recovered. A recovery needs a minimum number of replicas that count as intact, so
- *   the marked replica has to count too. The wrong bytes are not copied, because a recovery first compares the replicas' WAL.
+ * Lets a replica with wrong bytes in its WAL count as intact again, in two cases:
+ * - Another replica is lost or lacks WAL. Its recovery could not start with too few intact replicas. The wrong bytes do not spread, because
+ *   a recovery compares the replicas' WAL before it copies.
  * - The damaged segment is already in remote storage, and a person has asked for a new check with the annotation `reconcile-at`.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {

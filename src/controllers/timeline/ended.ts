@@ -27,8 +27,8 @@ export function lastReads(
 ): Observation | undefined {
   if (ended?.result?.kind !== 'Recovered') return undefined;
   const { reads } = ended.result;
-  // Do not reuse the statuses if the WAL has grown during the recovery. The other members were read before the copy, and the recipient
-  // after it, so the other members would seem to lack WAL.
+  // Do not reuse the recovery's reads if the WAL grew during the copy. The recipient was read after the copy and the other members before
+  // it, so the other members would seem to lack WAL.
   if (readTooEarly(reads).length > 0) return undefined;
   // Do not reuse the recovery's reads if they are older than the last reconcile's reads. Their LSNs may be lower, so the replicas would
   // seem to have lost WAL.
@@ -73,8 +73,8 @@ export function takeRecoveryResult({
         record.learnDeletion([recipient], 'Safekeeper');
       // Check the disks again before the next attempt, because the donor's disk may have caused the failure.
       tracking.disks.expire();
-      // Wait before the next attempt even if the recovery has not failed, but was dropped because its plan was out of date (`Discarded`).
-      // The next plan may be dropped for the same reason, and each attempt may raise the members' term.
+      // Back off before the next attempt. That also applies to a recovery that was only dropped because its plan was out of date
+      // (`Discarded`): the same may happen again, and each attempt may raise the members' term.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
       const delayMs = retryDelayMs(count);
       tracking.noteFailure({

@@ -34,9 +34,9 @@ export async function findDamaged(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const { baseline, recorded } = known;
-  // Skip a hollow replica (one that lacks WAL it once had) if the timeline is already known to have two histories. The check reads up to
-  // two segments, and would change nothing. If only one history is known, the check is needed: a replica that has lost its last WAL file
-  // has zeros in its place, and those zeros must not be mistaken for a second history.
+  // This check keeps damaged WAL from being mistaken for a second history. If a second history is already known, skip the check for a
+  // hollow replica: it would read up to two segments and change nothing. Otherwise a hollow replica needs the check too, because it may
+  // have zeros in place of its last WAL file.
   const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
   if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
   const disputed = disputedWindows(baseline, holder, all);
@@ -52,9 +52,8 @@ export async function findDamaged(
 }
 
 /**
- * Whether a segment in `window` begins with zeros. Valid WAL never does, so zeros mean that the safekeeper has lost the segment's file and
- * created it again. This check works where the other two checks for damage do not: `checkWindow` needs the safekeeper's WAL port, and
- * `isOutvoted` needs two other replicas.
+ * Whether a segment in the WAL range `window` begins with zeros. Valid WAL never does, so the safekeeper must have lost the segment's file
+ * and created it again. Unlike the other checks for damage, this one needs neither the safekeeper's WAL port nor other replicas.
  */
 async function hasZeroedFile(
   { cluster, timeline }: ReconcileContext,

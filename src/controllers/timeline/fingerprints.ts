@@ -65,11 +65,11 @@ export function hasOpenRescue({ status, rescue }: ReconcileContext): boolean {
 }
 
 /**
- * Whether a safekeeper may have got another disk, such as an old snapshot, since the stored fingerprint (a digest of the last committed
- * WAL) was taken. Changing the disk takes a restart, so this looks for a safekeeper process that is newer than the fingerprint.
+ * Whether a safekeeper has restarted since the timeline's stored fingerprint was taken. It may then have come back with another disk, such
+ * as an old snapshot, so the fingerprint has to be checked.
  *
- * To avoid checking the fingerprint at every read, the result is true only while `record.isStale` is set. A restart of a safekeeper or of
- * the operator sets that flag.
+ * To avoid a check at every read, the result is true only while the timeline is marked as out of date (`record.isStale`). A restart of a
+ * safekeeper or of the operator sets that mark.
  */
 function mayHaveOtherDisk({ cluster, record }: ReconcileContext, holders: readonly Holder[]): boolean {
   const takenAtMs = record.positions.baseline?.fingerprint?.readAtMs ?? Number.POSITIVE_INFINITY;

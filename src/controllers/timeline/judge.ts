@@ -179,9 +179,9 @@ function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
 }
 
 /**
- * The safekeepers that have a replica of the timeline, or had one and do not respond now. They are used to check `spec.members`. Say that
- * `spec.members` lists 1, 2 and 3, but safekeeper 4 has a replica too. The operator then distrusts the list until safekeeper 4 reports that
- * it does not have the timeline. The result is empty without `spec.members`, or if the timeline has membership generations.
+ * The safekeepers that may have a replica: they report one now, or had one and do not respond. If `spec.members` omits one of them, the
+ * operator distrusts `spec.members` until that safekeeper reports that it has no replica. The result is empty if `spec.members` is not set,
+ * or if the timeline has membership generations.
  */
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
@@ -208,8 +208,8 @@ function verdictOf(
   // Do not count the timeline as deleted while a compute is still connected to a majority of its members. If a safekeeper reports a
   // deletion in that situation, only that safekeeper's replica was deleted, by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
-  // If the storage controller still assigns the timeline to a safekeeper, doubt a new report that the timeline was deleted. A deletion that
-  // the operator has already stored is not doubted.
+  // Do not believe a new report that the timeline was deleted while the storage controller still assigns the timeline to a safekeeper. A
+  // deletion that the operator has stored earlier remains valid.
   const isInDoubt = record.memberFacts.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isWorthReporting(observed, planned, outcome);
   const problem = record.memberFacts.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
@@ -269,10 +269,9 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // Before reporting that the members are unknown, wait until all safekeepers have responded. But do not wait for one that is still
-    // running `restore`, or has been down for `unknownTimeoutMs`. Such a safekeeper may stay down until a person names the members, because
-    // `restore` needs them to finish, and so does giving a safekeeper on a dead node a new disk. The report is what asks the person to name
-    // them.
+    // Ask a person to name the members only after all safekeepers have responded. But do not wait for a safekeeper that is still running
+    // `restore`, or has been down for `unknownTimeoutMs`, because that could be a deadlock. `restore` cannot finish until the members are
+    // known, and a safekeeper on a dead node cannot get a new disk until then.
     const nowMs = clock.monotonicMs();
     const isAllSeen =
       cluster.memberIds !== undefined &&

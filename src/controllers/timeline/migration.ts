@@ -141,9 +141,9 @@ async function migrationBlocker(
 }
 
 /**
- * Chooses what the timeline's status says while its migration has not started, or waits for a retry. `otherwise` is what the status would
- * say if no migration were needed. That is returned, with one exception: if it reports that members are unavailable or disagree about the
- * membership configuration, the status says "waiting for the migration" instead.
+ * The outcome to report while the timeline's migration waits to start or to be retried. Normally that is the timeline's ordinary outcome,
+ * `otherwise`. But "members are unavailable" and "members disagree about the membership configuration" are both reported as "waiting for
+ * the migration".
  */
 export function beforeMigration(context: ReconcileContext, wanted: WantedMigration, otherwise: Outcome): Outcome {
   const { migration, migrations } = wanted;

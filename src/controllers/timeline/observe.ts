@@ -127,10 +127,9 @@ function mayHaveTraces({ rescue, record }: ReconcileContext): boolean {
 }
 
 /**
- * Reads the replicas of a previously healthy timeline again if one replica reports the compute as `Streaming`, and another replica reports
- * it only as `Connected`. The second replica then seems to get no WAL, but that may be a false alarm: the replicas are not read at the same
- * instant, and the compute may have begun to stream in between. All replicas are read again, because one that was left out would seem to
- * lag behind the rest.
+ * Reads all replicas of a previously healthy timeline again if the compute seems to stream WAL to only some of them. That may be a false
+ * alarm: the compute may have begun to stream between the reads of two replicas. Reading only some replicas again would make the others
+ * seem to lag behind.
  */
 async function withStartedCompute(
   context: ReconcileContext,
@@ -174,9 +173,10 @@ async function withSurvivorLast(
 }
 
 /**
- * Returns the LSN up to which the pageserver was last known to have read the WAL. While a rescue is planned in which no replica can be
- * copied, the result also has `shortfall.lsn`: the pageserver's LSN when that plan was made. The two LSNs differ if the pageserver has
- * advanced since. After a restart of the operator, both are taken from the plan until the pageserver has been read.
+ * The pageserver's last known position. Just after the operator has restarted, the position may come from the stored rescue plan.
+ *
+ * If a rescue without a survivor is planned, the result also has `shortfall`, with the pageserver's position at the time of planning.
+ * Comparing the two positions shows whether the pageserver has advanced since.
  */
 function lastIngested(context: ReconcileContext): Ingested | undefined {
   const { cluster, status } = context;
@@ -195,8 +195,8 @@ function lastIngested(context: ReconcileContext): Ingested | undefined {
 }
 
 /**
- * The pageserver's last known position. Sometimes Postgres can start at that position only after a rescue has written one more WAL record.
- * If the rescue was interrupted for good before it wrote that record, the result has `lacksRecord` set.
+ * The pageserver's last known position. The result has `lacksRecord` set if Postgres cannot start at that position, because a rescue still
+ * had to write one WAL record when somebody deleted the SafekeeperTimeline. Such a rescue never resumes.
  */
 function lastPosition(context: ReconcileContext): PageserverPosition | undefined {
   const read = context.cluster.pageservers?.positions.ingested(context.timeline);
@@ -205,16 +205,17 @@ function lastPosition(context: ReconcileContext): PageserverPosition | undefined
 
 function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): boolean {
   const committedLsn = maxLsn(plannedLsn, parseLsn(rescue.committedLsn) ?? plannedLsn);
-  // Check whether the pageserver's process is a different one than when the rescue was planned. A later start time means a restart. An
-  // earlier start time means that the tenant has moved to another pageserver. Either way, the new process begins at the last upload.
+  // Check whether the pageserver has restarted since the rescue was planned, or the tenant has moved to another pageserver. In both cases
+  // the pageserver has forgotten the WAL after its last upload. After a move, the start time may be earlier than before, so any difference
+  // counts.
   const [nowMs = NaN, plannedMs] = [read?.startedMs, Date.parse(rescue.times?.pageserverStarted ?? '')];
   const isOtherProcess = Math.abs(nowMs - plannedMs) > 0;
   return isOtherProcess || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn;
 }
 
 /**
- * Whether the reason for the rescue still holds: the replicas lack the WAL that the pageserver would have to read next. If the timeline was
- * retired because of that missing WAL, the result is true forever.
+ * Whether the problem that led to this rescue still exists: the replicas lack the WAL that the pageserver has to read next. For a timeline
+ * that was retired because of that missing WAL, the problem never goes away.
  */
 function isOpen({ phase, isReplayed, refusal }: RescueEntry): boolean {
   if (phase === 'Retired') return refusal === 'WalBehindGap';
@@ -237,11 +238,10 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Returns the pageserver's position in a form that says "the pageserver has not advanced": `shortfall.lsn`, the position at which all
- * replicas were found to be behind the pageserver, is set to the current position.
+ * Returns the pageserver's position, marked as "no replica reaches this position" (`shortfall`). Used while a rescue creates seeds.
  *
- * This is used while a rescue creates new replicas. Normally, a pageserver that advances past `shortfall.lsn` shows that a compute has sent
- * the missing WAL to a replica. But during a rescue, the pageserver may have got its new WAL from the rescue itself.
+ * The mark is moved to the current position, so that the pageserver does not seem to have advanced past it. Such an advance normally shows
+ * that a compute has sent the missing WAL to a replica. But here the pageserver may have got its new WAL from the rescue itself.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
@@ -354,8 +354,8 @@ function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 
 }
 
 /**
- * Remembers what each safekeeper reports about its replica, and since when. The operator may have noticed a problem before this reconcile.
- * So "since when" is the first report of the loss for a lost replica, and comes from the periodic scans for an unreachable safekeeper.
+ * Remembers each safekeeper's response, and when the safekeeper first gave it. That time may be before this reconcile: for a lost replica
+ * it is when the loss was first reported, and for an unreachable safekeeper it is when the scans found the safekeeper down.
  */
 function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;

@@ -90,12 +90,12 @@ export async function withPageserverCommits(
 }
 
 /**
- * Treats a replica as not responding if it may have overwritten commits, until the pageserver's position has been read. This matters just
- * after the operator has started.
+ * Holds back replicas on which a new compute may have overwritten commits: they count as not responding until the operator has read the
+ * pageserver's position. This matters just after the operator has started.
  *
- * Say that the WAL is known to be committed up to 0/400 (`baseline.owedLsn`), and a replica shows a new term that begins at 0/300. Only a
- * comparison with the pageserver can tell whether that term has overwritten commits. If the replica were accepted first, the operator would
- * store the term as known, and would never make the comparison.
+ * Say that WAL was committed up to 0/400 (`baseline.owedLsn`), and a replica shows a new term that begins at 0/300. Only a comparison with
+ * the pageserver can tell whether commits were overwritten. If the operator accepted the replica first, it would store the new term as
+ * known, and never make that comparison.
  */
 function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, observation: Observation): Observation {
   const { baseline } = record.positions;

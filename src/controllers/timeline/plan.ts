@@ -52,8 +52,8 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
     cluster: cluster.memberIds,
     lastKnown: members,
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
-    // `placement` has the timeline's members as the storage controller reported them during a rescue. Ignore `placement` if its generation
-    // is lower than the baseline's, which means that the timeline has been migrated since.
+    // Use the members that the storage controller reported during a rescue, unless the timeline has been migrated since. After a migration,
+    // the baseline has a higher membership generation than that report.
     placement: (placement?.generation ?? 0) < (record.positions.baseline?.generation ?? 0) ? undefined : placement,
     isReplaced: (id) => cluster.spec.replace.has(id),
     lastWhole: membersWhenWhole,
@@ -64,8 +64,8 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
       (id) => inventory.views.get(id)?.timelines === undefined && timelines.listedCounts.get(id) !== 0,
     ),
     deletedOn,
-    // Apply `spec.replace` to the member list here only if the timeline has no membership configuration. If the timeline is known to have
-    // one, only a migration by the storage controller changes its members, even while no replica reports that configuration.
+    // `spec.replace` changes the member list directly only for a timeline without a membership configuration. Other timelines get new
+    // members only through a migration by the storage controller, even if no replica is left to report their configuration.
     ...(isConfigured ? {} : { replacements: cluster.spec.replace, former: replaced, hasMoved }),
     allowsSmallCluster: true,
   };

@@ -73,8 +73,8 @@ export class TimelineReconciler {
   }
 
   /**
-   * Notes what the operator knows about the timeline now. When the result is disposed at the end of the reconcile, it requests an update of
-   * the cluster's status if that knowledge has changed.
+   * Requests an update of the cluster's status if a reconcile changes what the operator knows about the timeline. Call it when the
+   * reconcile begins, and dispose the result when the reconcile ends.
    */
   private announceChanges({ key, timelines }: ClusterRuntime, name: string): Disposable {
     const read = () => {

@@ -36,7 +36,7 @@ export function learnReplacement(context: ReconcileContext, { members, replicas 
 }
 
 /**
- * Like {@link learnReplacement}, for a timeline whose members the storage controller changes. A member counts as replaced as soon as
+ * Which members a migration by the storage controller replaces, and how far the migration has got. A member counts as replaced as soon as
  * `spec.replace` or `spec.drain` names it.
  */
 function learnMigration(
@@ -62,17 +62,17 @@ function learnMigration(
 /**
  * The safekeepers from which the timeline has begun to migrate away.
  *
- * That includes migrations that an earlier operator process began without storing the fact. Say that safekeeper 4 is to replace safekeeper
- * 1, and the timeline already has 4 as a member in place of 1. Safekeeper 1 is then in the result, because the computes may not know the
- * new members yet. The operator requests the migration again, which makes the storage controller notify the computes.
+ * An earlier operator process may have begun a migration without storing that fact. So a safekeeper also counts if its successor has
+ * already taken its place among the members. The computes may not know the new members yet. The operator therefore requests the migration
+ * again, which makes the storage controller notify them.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
   moves: Replacements,
   { sets: [current = []], membership }: Members,
 ): SafekeeperId[] {
-  // Whether the safekeeper may have been a member before. If the earlier members are unknown, assume that it was. The exception is a
-  // timeline that still has membership generation 1, because its members have never changed.
+  // Whether the safekeeper may have been a member before. If the timeline's earlier members are unknown, any safekeeper may have been one,
+  // unless the membership generation is still 1. At generation 1 the members have never changed.
   const mayHaveLeft = (id: SafekeeperId) =>
     memberFacts.members.includes(id) || (memberFacts.members.length === 0 && isInherited && membership.generation > 1);
   const unseen = [...moves].flatMap(([id, by]) =>

@@ -99,8 +99,9 @@ function backlogDelayMs(
 }
 
 /**
- * For how many ms the timeline has nothing to do but wait, so that a reconcile would only refresh its status. The timeline is still
- * reconciled sooner if a scan finds a change, or if its recovery reaches the front of the queue.
+ * The time in ms for which the timeline will only wait, either in the queue of recoveries or for the end of the grace period. Reconciles
+ * can be rare in that time, because they would only refresh the status. A change in a scan, or the timeline's turn in the queue, still
+ * triggers a reconcile.
  */
 function idleForMs(outcome: Outcome, nowMs: number): number {
   if (outcome.kind === 'Queued') return Infinity;

@@ -64,11 +64,11 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 }
 
 /**
- * Tells this timeline's branches about lost WAL. Their own reconciles read the two returned fields:
- * - `lostBranches`: the branches that begin in WAL which this timeline's rescue gives up. Its `isFinal` says that the rescue is over.
- * - `lostWith`: set if this timeline itself begins in WAL that an ancestor has given up.
+ * Works out which WAL a rescue takes away from branches. The result is stored with this timeline, where its branches' reconciles read it:
+ * - `lostBranches` lists the branches whose branch point lies in WAL that this timeline's rescue gives up.
+ * - `lostWith` is set if this timeline's own branch point lies in WAL that an ancestor has given up.
  *
- * When `isFinal` or `lostWith` changes, the function also requests a reconcile of each branch.
+ * Also requests a reconcile of each branch when the rescue ends (`isFinal` changes), or when `lostWith` changes.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,

@@ -152,8 +152,8 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;
-  // Advise stopping the compute only if the rescue is copying a surviving replica, or if the compute has connected but was never elected.
-  // In any other case the rescue creates new, empty replicas, and the elected compute may still have WAL to send to them.
+  // Do not advise stopping an elected compute while the rescue creates seeds, because that compute may still have WAL to send to them. The
+  // advice is safe if the rescue copies a survivor instead, or if the compute has connected but was never elected.
   const isOnlyGreeted = status.term === INITIAL_TERM && status.flushLsn === INVALID_LSN;
   if (rescue?.phase !== 'Copying' && !isOnlyGreeted) return undefined;
   const isGivenUp =

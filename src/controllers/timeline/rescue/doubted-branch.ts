@@ -18,8 +18,9 @@ import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
 const CATCH_UP_MS = 60_000;
 
 /**
- * The reconcile's result if this timeline or one of its ancestors is a branch that may begin in lost WAL; otherwise undefined. If a person
- * has decided to keep or retire that branch, this also carries the decision out.
+ * Handles a timeline that is a branch in doubt (one that may begin in lost WAL), or descends from such a branch. The returned outcome asks
+ * a person to keep or retire the branch. Once the person has decided, this function carries the decision out. Undefined if there is no
+ * doubt.
  */
 export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   const doubt = findDoubt(context);
@@ -88,11 +89,11 @@ function findDoubt(context: ReconcileContext) {
 }
 
 /**
- * Chooses the text in `DOUBTS` that explains why the branch may depend on lost WAL. `owner` is the timeline with which this doubt is
- * stored, and `id` identifies the doubt.
- * - `UnseenAncestor`: the doubt is stored with the branch itself, because its ancestor is on no safekeeper.
- * - `Compute`: `id` names a rescue that has made `owner` usable again.
- * - `Shards`: `id` names a rescue that has retired `owner`.
+ * Classifies why a branch is in doubt, in order to choose its message from `DOUBTS`. `owner` is the timeline with which the operator has
+ * stored the doubt, usually an ancestor of the branch. `id` is the doubt's id, which is the id of a rescue if that rescue caused the doubt.
+ * - `UnseenAncestor`: the branch's ancestor is on no safekeeper, so the doubt is stored with the branch itself.
+ * - `Compute`: the doubt comes from a rescue that made `owner` usable again.
+ * - `Shards`: the doubt comes from a rescue that retired `owner`.
  * - `Fork`: any other doubt.
  */
 function kindOfDoubt(owner: TimelineRecord, branch: TimelineId, id: string): BranchDoubt {

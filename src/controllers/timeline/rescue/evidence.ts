@@ -31,9 +31,8 @@ const TAIL_BYTES = 8n;
 const USUAL_PG_PORT = 5454;
 const TOMBSTONES_KNOWN_MS = 60_000;
 /**
- * How long the storage controller's list of a timeline's members is cached. The cache is needed because the controller answers only ten
- * requests a second for a tenant. It is safe because the members cannot change while the quorum is lost: the controller can then begin a
- * migration, but not finish it.
+ * How long a rescue caches the storage controller's list of a timeline's members. The controller answers only ten requests a second for a
+ * tenant. The cached list stays correct, because the controller cannot finish a migration while the timeline's quorum is lost.
  */
 const PLACEMENT_KNOWN_MS = 5 * 60_000;
 
@@ -41,7 +40,7 @@ export const NO_ANSWER: MembershipAnswer = { membership: undefined };
 
 interface Tombstones {
   readonly atMs: number;
-  /** When the tested safekeeper process started. The test's result (`isLasting`) holds only until a restart, which may upgrade Neon. */
+  /** The safekeeper's start time when `isLasting` was determined. A restart may upgrade Neon, and so make `isLasting` out of date. */
   readonly process: ProcessStart | undefined;
   readonly isLasting: Promise<boolean>;
 }
@@ -69,8 +68,8 @@ export async function findLastingTombstones(
   const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
     if (handle === undefined || timeoutOf(cluster.inventory, id) !== undefined) return false;
-    // A cached result that says "old Neon" is valid only until the safekeeper restarts, because a restart may upgrade Neon. So ask when the
-    // safekeeper's process started, unless the cached result already says that its Neon is new enough.
+    // A restart may upgrade Neon, so a cached "this safekeeper runs an old Neon" is valid only until the safekeeper restarts. Read the
+    // safekeeper's start time to detect that. A cached "new Neon" needs no such check.
     const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;
     const process = wasLasting ? await readProcess(handle, signal) : undefined;
     const known = tombstones.get(handle.client);
@@ -160,17 +159,16 @@ function replicasForSearch({ observation, record, rescue }: Observed, position: 
     differsFromPageserver(status) ||
     (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');
   const fitting = answersOf(observation).filter(({ status }) => !isOther(status));
-  // In the phase `Probing`, the rescue creates an empty replica (a seed) in order to search remote storage. Once that seed exists, use no
-  // other replica. A replica from before the loss may have its own file of a segment, and its safekeeper would then read that file instead
-  // of the one in remote storage.
+  // If the rescue has created seeds in order to search remote storage (the phase `Probing`), search only through those seeds. An older
+  // replica may have a segment on its own disk, and its safekeeper would then read that file instead of the one in remote storage.
   const start = { lsn: position, relayUntilLsn: undefined };
   const seeds = rescue?.phase === 'Probing' ? fitting.filter(({ status }) => isSeed(status, start)) : [];
   return seeds.length > 0 ? seeds : fitting;
 }
 
 /**
- * Where the uploaded segments end according to the safekeepers' `backup_lsn`, if that is after `end`. Safekeepers share that LSN with each
- * other, so it also covers the uploads of a safekeeper whose disk is lost.
+ * The LSN up to which the safekeepers say that they have uploaded WAL (`backup_lsn`). Undefined unless it is a segment boundary after
+ * `end`. Safekeepers tell each other this LSN, so it also covers the uploads of a safekeeper whose disk is lost.
  */
 function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigint): Lsn | undefined {
   const announced = replicas.map(({ status }) => status.backupLsn ?? INVALID_LSN).reduce(maxLsn);
@@ -178,14 +176,14 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 }
 
 /**
- * Remote storage has WAL from the pageserver's `position` up to `endLsn`. This function decides whether the rescue's plan may use that WAL.
- * It may only if the WAL continues the pageserver's WAL, so the last commit before `position` is looked up in both places.
- * - The commit is the same: the plan uses the WAL (`remoteLsn` is `endLsn`).
- * - The commit differs or cannot be found: the plan leaves the WAL out (`unusedRemoteLsn` is `endLsn`).
- * - The commit cannot be compared now: the plan uses the WAL, and the rescue compares it later. That happens if a request fails, or if the
- *   given replica begins at or after `position`, because a safekeeper reads no WAL from before its replica's start.
+ * Decides whether a rescue's plan may use the WAL that remote storage has between the pageserver's `position` and `endLsn`. Returns
+ * `endLsn` as `remoteLsn` if so, and as `unusedRemoteLsn` if not.
  *
- * Once the rescue is under way, nothing is compared here, and `remoteLsn` is always `endLsn`.
+ * The WAL must have the same history as the pageserver. So it is rejected if the last commit before `position` differs between remote
+ * storage and the pageserver, or cannot be found.
+ *
+ * The WAL is accepted without that comparison once the rescue is under way. It is also accepted, and compared later by the rescue, if a
+ * request fails or the given replica begins at or after `position`. A safekeeper cannot read WAL from before its replica's start.
  */
 async function withoutUnproven(
   observed: Observed,
@@ -207,9 +205,8 @@ async function withoutUnproven(
 }
 
 /**
- * Finds the first gap in the WAL after `end`, and returns its segment number; infinite if there is no gap. A pageserver would stop at a
- * gap. A segment has a gap if a rescue or a compute has created the timeline again at a later LSN: the segment then has zeros before that
- * LSN.
+ * The number of the first segment after `end` that has a gap, at which a pageserver would stop. Infinity if there is none. A gap arises
+ * when a rescue or a compute creates the timeline again in the middle of a segment, which leaves zeros before the new start.
  */
 function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
   const { startLsn = INVALID_LSN } = history ?? {};
@@ -218,9 +215,8 @@ function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint):
 }
 
 /**
- * Whether the pageserver has stopped at an incomplete record, because the WAL from remote storage ends in the middle of that record
- * (`RescueInput.isNextRecordCut`). False while the pageserver advances. Also false if the relay (the temporary replica that serves that
- * WAL) does not return the record's header.
+ * Whether the pageserver is stuck because the WAL from remote storage ends in the middle of a record (`RescueInput.isNextRecordCut`). To
+ * find out, the operator reads that record's header from the relay, once the pageserver has stopped advancing. False if that read fails.
  */
 export async function findCutRecord(
   { observation, cluster, timeline, rescue }: Observed,
@@ -298,8 +294,8 @@ async function askForMembership(
 }
 
 /**
- * Whether the storage controller's membership configuration is newer than the one in `members`. False if a replica has had a higher
- * generation than the controller's, which happens after the controller's database was restored from a backup.
+ * Whether the storage controller has a newer membership configuration than `members`. The controller's generation must also be at least
+ * `known`, the highest one seen so far. It can be lower if the controller's database was restored from a backup.
  */
 function isLater({ generation }: Placement, members: Members, known: Membership['generation']): boolean {
   return generation >= known && generation > members.membership.generation;
