@@ -117,7 +117,8 @@ const ROWS = {
     reason === 'ReplicaSealed' && restart?.liftsSeal !== undefined && liftSealInPlace(restart),
   RepairInPlace: ({ restart }) => restart?.mayStopInPlace !== undefined && repairInPlace(restart),
   RestartAll: ({ restart }) => restart?.deadlock !== undefined && restartAll(restart.deadlock),
-  // If something forbids the pod's restart both to the operator and to a person, advise how to remove that obstacle.
+  // If an obstacle keeps the operator from restarting the pod, and a restart by hand would be refused for the same reason, advise how to
+  // remove the obstacle.
   RemoveObstacle: ({ repair, restart }) =>
     repair?.kind === 'RestartBlocked' &&
     restart?.refusals.some(({ reason }) => reason === repair.obstacle.reason) === true &&

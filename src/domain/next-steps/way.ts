@@ -10,7 +10,7 @@ export interface Alternative extends Advice {
   readonly sequel?: Advice;
 }
 
-/** A harmless step, or an alternative to it. */
+/** One way to solve a problem: ordinary advice, or an `Alternative`, which gives something up, such as a disk. */
 export type Way = Advice | Alternative;
 
 export function isAlternative(way: Way): way is Alternative {

@@ -80,8 +80,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
     moves.isReplaced(id) &&
     answerOf(id) === 'Unreachable' &&
     sameAnswerForMs(memory, observation, id, nowMs) >= policy.unknownTimeoutMs;
-  // A timeline with five members may lose two of them for good at once. Let either be replaced without waiting for the other, provided that
-  // enough intact replicas are reachable for a safe copy.
+  // A timeline with five members can have two members that are gone for good. The replacement of one need not wait for the other, as long
+  // as enough intact replicas are reachable for a safe copy.
   const hasBound = members !== undefined && hasWitnessBound(members, witnessesOf(replicas));
   const areOthersReady = (id: SafekeeperId) =>
     replicas.every(
@@ -100,8 +100,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
 }
 
 /**
- * Whether a migration has been blocking recoveries for too long. During a migration, a recovery needs enough intact, reachable replicas
- * among both the old and the new members. The result is true if only the old members have enough, and waiting has not changed that.
+ * Whether a migration has been blocking recoveries for too long. During a migration, a recovery needs enough witnesses among both the old
+ * and the new members. So a migration blocks recoveries if the old members have enough witnesses, but the new members do not.
  */
 function isStuck({ observation, memory, policy, nowMs }: PlanInput, { members, replicas }: Planned): boolean {
   const witnesses = witnessesOf(replicas);

@@ -19,7 +19,8 @@ export function commitsWait({ sets }: Members, replicas: readonly Replica[], com
       ? state === 'Unreachable' || state === 'Unknown'
       : status.compute === 'Streaming' &&
         status.flushLsn >= committedBefore &&
-        // A newly elected compute commits nothing until a majority has all WAL of the earlier terms.
+        // A replica does not keep up if its WAL ends in an older term than a witness's WAL. After an election, a replica can help to commit
+        // only once it has all WAL of the earlier terms.
         witnesses.every((witness) => witness.status.lastLogTerm <= status.lastLogTerm);
   return !areMajority(
     replicas.filter(mayKeepUp).map(({ id }) => id),

@@ -102,9 +102,9 @@ function leadersOf(replicas: readonly Answered[]): Answered[] {
 const AHEAD_MS_MAX = 10 * 60_000;
 
 /**
- * Whether the term lies in the future. A recovery derives its term from the time of day, so such a term comes from a clock that was ahead.
- * Until the real time has caught up, recoveries use the highest term plus a constant instead of the time. Two simultaneous recoveries may
- * then get the same term.
+ * Whether the term was made by a clock that was set to a future time. A recovery normally derives its term from the time of day. After a
+ * term from the future, recoveries have to add a constant to the highest term instead, until the real time has caught up. Two simultaneous
+ * recoveries may then get the same term.
  */
 export function isAheadOfClock(value: Term, wallTimeMs: number): boolean {
   return value > fenceTerm(INITIAL_TERM, wallTimeMs + AHEAD_MS_MAX);

@@ -28,8 +28,8 @@ export function isProbed({ peerHorizonLsn }: Pick<ReplicaStatus, 'peerHorizonLsn
 }
 
 /**
- * Whether `peer_horizon_lsn` is high enough for the test whether a compute is alive, which lowers that LSN by more than a segment. Every
- * value that a compute has set is high enough, because Postgres' WAL begins only after the header of the second segment.
+ * Whether `peer_horizon_lsn` can be lowered by more than a segment and still be above 0. The operator lowers it that far to test that a
+ * compute is alive. Any value that a compute has set is large enough, because Postgres never writes WAL to the first segment.
  */
 export function canBeProbed({ peerHorizonLsn, walSegmentSize }: Horizon): boolean {
   return peerHorizonLsn > BigInt(walSegmentSize) + PROBE_OFFSET;
@@ -53,18 +53,19 @@ export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peer
 }
 
 /**
- * A replica's `peer_horizon_lsn`, corrected for the operator's own changes to it. The corrected value is used to recognize a rolled-back
- * disk.
- * - If the operator has marked the value as one to ignore, the result is 0.
- * - If the operator has lowered the value to test whether the compute is alive, the original value is calculated back, because a dead
- *   compute would never raise it again. The result is one byte below the original. That makes it odd, which is how `isProbed` recognizes a
- *   running test.
+ * A replica's `peer_horizon_lsn`, corrected for the operator's own changes to it. The operator needs the corrected value to recognize a
+ * rolled-back disk.
+ * - A value that the operator has marked as invalid becomes 0.
+ * - A value that the operator has lowered, to test that the compute is alive, becomes the original value minus 1. Waiting for the compute
+ *   to restore the value would not do, because the compute may be dead. Subtracting 1 keeps the value odd, so that `isProbed` still
+ *   recognizes the test.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;
   if (isVoided(reported)) return INVALID_LSN;
   const original = peerHorizonLsn + BigInt(walSegmentSize) + PROBE_OFFSET;
-  // A timeline's first `peer_horizon_lsn` is its start LSN, which need not be a multiple of 8. Do not mistake it for a lowered value.
+  // A value that the operator has lowered is recognized by its remainder modulo 8. Exclude the timeline's start LSN, which is the initial
+  // value of `peer_horizon_lsn` and may have the same remainder by chance.
   const isLowered = original % ALIGNMENT === 0n && original <= flushLsn && peerHorizonLsn !== timelineStartLsn;
   return isLowered ? lsn(original - 1n) : peerHorizonLsn;
 }

@@ -57,9 +57,9 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
  */
 function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   if (!isElectionUnderWay(witnesses)) return undefined;
-  // The wait for an election is limited, so measure how long it has lasted: normally since `electionSinceMs`. That field is unset if the
-  // compute writes only to hollow replicas, because the election is then over. But to the intact replicas, a connected compute that sends
-  // no WAL looks like an election that never ends. In that case, measure from the last time that an intact replica's WAL grew.
+  // Measure how long the election has lasted, so that the fence is not delayed forever. `electionSinceMs` is unset if the compute has won,
+  // but writes only to hollow replicas. To the intact replicas, that election still seems to be running. In that case, measure from the
+  // last time that an intact replica's WAL grew.
   const waitedMs =
     memory.electionSinceMs === undefined
       ? Math.min(...witnesses.map(({ id }) => unmovedForMs(memory, id, nowMs)))

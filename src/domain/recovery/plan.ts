@@ -121,7 +121,7 @@ export type WaitReason = Extract<
 /** What an empty replica needs before it can vote and receive WAL. Such a replica appears when a compute creates a lost replica again. */
 export interface Admission {
   readonly membership: Membership;
-  /** The replica must not vote below this term, so its term is raised before it gets the configuration. */
+  /** The term to which the replica is raised before it gets the configuration, so that it cannot vote in an older election. */
   readonly term: Term;
 }
 

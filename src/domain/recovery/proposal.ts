@@ -42,8 +42,10 @@ export function makeProposal(
 }
 
 /**
- * Whether `value`, from the annotation `approve`, is the id of this copy. Only for copies that lose no WAL. The id is a hash that includes
- * one intact member, and releases up to 0.3.0 chose that member differently. So an id that was made with any intact member is accepted.
+ * Whether the annotation `approve` (`value`) approves this copy. Use this function only for copies that lose no WAL.
+ *
+ * A copy's id is a hash that includes one of the intact members. Releases up to 0.3.0 picked a different member for the hash. To keep their
+ * ids valid, every intact member is tried.
  */
 export function isApproval(value: string | undefined, intent: RecoveryIntent, replicas: readonly Replica[]): boolean {
   return value !== undefined && intent.witnesses.some((donor) => idOf(intent, replicas, donor) === value);

@@ -64,9 +64,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  // Cancel the copy if a replica has an older membership generation than the others. Hollow replicas (those that have lost WAL) are exempt,
-  // because the operator withholds the newest configuration from them on purpose. A replica that looks intact now is exempt too, if it was
-  // hollow at an earlier read and the plan does not count on it (`isHollow`).
+  // Cancel the copy if a member has missed the newest membership configuration. Ignore hollow replicas, because the operator withholds that
+  // configuration from them on purpose. A replica that was hollow at an earlier read is ignored too, unless the plan uses it as a witness.
   const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
   const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
   if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
@@ -138,9 +137,8 @@ export function verifyReplica(
 }
 
 /**
- * Whether the replica has a history of WAL that a person has given up. Such a replica must not become the donor of a forced copy, although
- * it looks intact now, and may have more WAL than the replica that is kept. Only replicas that were already found bad when the copy was
- * planned are checked.
+ * Whether the replica contains WAL that a person has decided to give up. Such a replica can look intact and have the longest WAL, but must
+ * not become the donor of a forced copy. The check is skipped for replicas that were witnesses when the copy was planned.
  */
 function isGivenUp({ forced, raised, witnesses }: RecoveryIntent, { baseline }: Recheck, { id, status }: Witness) {
   const wasHollow = raised.includes(id) && !witnesses.includes(id);

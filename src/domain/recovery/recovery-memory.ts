@@ -6,8 +6,8 @@ import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
 
 /**
- * The shortest allowed grace period. A restarting safekeeper may need this long to respond again. The clocks of two operators may also
- * differ by this much.
+ * The shortest allowed grace period. It has to cover the restart of a safekeeper. It also has to exceed the difference between the clocks
+ * of two operator processes: a fence's term comes from the clock, and a later fence must get a higher term.
  */
 export const GRACE_PERIOD_MIN_MS = 15_000;
 
@@ -75,9 +75,9 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
-  // If any member's response has changed, discard the earlier proofs that the compute is alive (`heard`). unfenced-copy.ts uses these
-  // proofs to conclude that the last intact replica has all of the compute's commits. But the member that has changed may have acknowledged
-  // further commits in the meantime, so the proofs have to be collected again.
+  // If any member's response has changed, discard the proofs that the compute is alive (`heard`). They serve to show that the last intact
+  // replica has all commits (see unfenced-copy.ts). That may no longer be true, because the changed member may have acknowledged further
+  // commits.
   if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
     for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {

@@ -135,14 +135,13 @@ function currentBaseline(given: PlanInput, statuses: readonly ReplicaStatus[]): 
  * different history of WAL. The operator cannot undo such a switch, so it adopts the new history.
  */
 function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, statuses: readonly ReplicaStatus[]) {
-  // Leave the stored history (`baseline`) unchanged while `restore` copies the replica that a rescue has chosen to keep. Only the
-  // pageserver can show whether Neon has gone on with another history, and `restore` cannot ask the pageserver.
+  // While `restore` copies a rescue's survivor, it must leave the baseline unchanged. Only the pageserver could show that the timeline has
+  // switched to another history, and `restore` cannot ask the pageserver.
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
   const followed = followConflict(withConflictEnds(baseline, statuses), statuses, ingested);
-  // `withEarlierLoss` looks for commits that were lost before the operator first stored this timeline's history. Call it only if the
-  // pageserver's position (`ingested`) is known. A loss that it finds blocks the timeline until a rescue, and no rescue can run without
-  // that position.
+  // Look for commits that were lost before the baseline was first stored (`withEarlierLoss`). Skip this while the pageserver's position is
+  // unknown: such a loss blocks the timeline until a rescue, and a rescue cannot run without that position.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 

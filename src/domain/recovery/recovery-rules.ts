@@ -98,21 +98,13 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a hollow replica that has caught up counts as intact again.
- *
- * This is for a replica that counts as hollow because its position once went back between two reads. Usually its disk was lost, and
- * `restore` refilled the disk before the operator noticed the loss.
- *
- * The result is Infinity until the replica is as good as a new copy, which requires both of these:
- * - The replica's WAL and term are at least as advanced as those of the intact replicas.
- * - There are enough intact replicas for a safe copy, or a rescue is copying one of them.
- *
- * Once both hold, the result is the rest of one grace period. Throughout that period, the safekeeper must report the replica with the same
- * membership generation.
- *
- * The grace period is skipped if this replica and all intact ones have the term of a fence that was raised after the operator last stored
- * the replica's term. That is the case after `restore` has refilled an idle timeline. The fence has cancelled the lost replica's
- * acknowledgements, and no compute has been elected since.
+ * Time in ms until a hollow replica that has caught up counts as intact again. Usually such a replica is hollow because its position went
+ * back: its disk was lost, and `restore` refilled it before the operator noticed. The result is:
+ * - Infinity while the replica's WAL or term is less advanced than the witnesses'. Also Infinity while there are too few witnesses for a
+ *   safe copy, unless a rescue is copying one of them.
+ * - 0 if a fence has already cancelled the acknowledgements of the lost replica. The sign of that is a new fence's term on this replica and
+ *   on all witnesses, as after the refill of an idle timeline.
+ * - Otherwise the rest of one grace period, during which the replica must keep responding with the same membership generation.
  */
 export function probationMs(
   input: PlanInput,

@@ -28,17 +28,16 @@ import {
 const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 
 /**
- * Looks for a new conflict: two different histories of WAL were committed, and nobody has chosen between them yet. If there is one, returns
- * the stored history (the baseline), cut back to the LSN at which the two diverge.
+ * Looks for a new conflict: two different histories were committed, and nobody has chosen between them yet. If there is one, returns the
+ * baseline, cut back to the LSN at which the two diverge.
  *
- * Replicas that contradict the baseline with WAL of a later term are normally no conflict. They merely count as hollow, and yet no repair
- * can overwrite them: their WAL was committed, so they are a majority, which leaves too few intact replicas for a repair. Their history
- * does count as a conflict in two cases:
- * - There are enough intact replicas for a repair after all (`mayRepair`).
- * - The pageserver seems to have read their history: its position is at the end of their WAL, and before the end of the baseline.
+ * Two kinds of replica that diverge are normally just hollow, and no conflict:
+ * - A replica that contradicts the baseline in a later term, while there are too few witnesses for a repair (`mayRepair` is false). No
+ *   repair can overwrite its commits then.
+ * - Any replica, once the timeline has switched from an old history to a new one (`replacedBytes`).
  *
- * Once Neon has switched from an old history to a new one (`replacedBytes`), only the pageserver's position can show a conflict. A replica
- * of the old history is then checked too, despite its older term, because a crash can take the pageserver back to the old history.
+ * Even these are a conflict if the pageserver seems to have read their history: its position is at the end of their WAL, and before the end
+ * of the baseline. That can happen after a switch too, because a crash can take the pageserver back to the old history.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -100,10 +99,9 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 }
 
 /**
- * Estimates where a pageserver's history diverges from a replica's (`log`), assuming that the two differ. The estimate is the start of the
- * replica's last term before the pageserver's position, `ingestedLsn`. For terms that begin at 0/100 and 0/300, and a pageserver at 0/400,
- * the estimate is 0/300. Even the replica's first term can be the result, because a compute may have created the timeline anew while no
- * operator was watching.
+ * Estimates where the pageserver's history diverges from a replica's (`log`), assuming that the two differ. The estimate is the start of
+ * the term in which the replica's WAL at the pageserver's position (`ingestedLsn`) was written. This may even be the replica's first term,
+ * because a compute may have created the timeline again without the operator noticing.
  *
  * Undefined if no term begins before `ingestedLsn`, or if the replica has no commits after `ingestedLsn`.
  */
@@ -141,12 +139,11 @@ export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: 
 }
 
 /**
- * The point at which a replica's WAL (`log`) diverges from the stored history (`known`). Undefined if the exact LSN is unknown: only the
- * last few terms are stored, and the replica may have diverged before them.
+ * The point at which a replica's WAL (`log`) diverges from the baseline (`known`). Undefined if the replica may have diverged before the
+ * few terms that the baseline stores.
  *
- * If the replica's WAL begins later than the stored history, it diverges where it begins. Such a replica is first compared with the
- * replicas that agree with the stored history (`fitting`). They tell more than the stored history does: they have all terms, and may have
- * later commits.
+ * A replica whose WAL begins later than the baseline diverges at its own start. It is compared first with `fitting`, the replicas that
+ * agree with the baseline, because they have all terms and may have later commits.
  */
 function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Log): Fork | undefined {
   if (known === undefined) return undefined;
@@ -159,14 +156,12 @@ function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Lo
 }
 
 /**
- * Whether a person has already chosen between the two histories that diverge at `fork.lsn`. Say that the last choice was made at 0/300
- * (`decidedLsn`).
- * - If the histories diverge before 0/300, that choice covers them. If they diverge after 0/300, it does not.
- * - If they diverge exactly at 0/300, the choice covers them too, unless both histories are newer than the choice. That happens if two
- *   computes are elected afterwards, and each writes its own WAL from 0/300 on. Both histories then continue the baseline, in later terms
- *   than the baseline's.
+ * Whether a person's last choice between two histories, made at `decidedLsn`, also settles the conflict at `fork.lsn`.
+ * - A conflict before `decidedLsn` is settled, and a conflict after it is not.
+ * - A conflict exactly at `decidedLsn` is settled, unless both histories were written after the choice, by two newly elected computes. Such
+ *   histories both continue the baseline, in later terms.
  *
- * `isExposed` says that one of the two histories contradicts the baseline.
+ * `isExposed` is true if one of the two histories contradicts the baseline.
  */
 function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
   if (known?.decidedLsn === undefined) return false;
@@ -198,10 +193,10 @@ function cutBack(
 }
 
 /**
- * Whether a replica (`log`) has commits that conflict with the stored history (`known`), and the stored history prevails by Neon's rules.
- * It prevails in two cases:
- * - Where the two diverge, the stored history was written in a later term than the replica's WAL.
- * - In an election, a replica with the stored history would count as more advanced than this replica.
+ * Whether a replica (`log`) has commits that conflict with the baseline (`known`), and that Neon's own rules would discard. Neon prefers
+ * the baseline in two cases:
+ * - Where the two diverge, the baseline's WAL has the later term.
+ * - In an election, a replica with the baseline's WAL would count as more advanced than this replica.
  * The result is false if a person has already given up the conflicting commits.
  */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
@@ -286,9 +281,9 @@ export function proposeHistory(
 }
 
 /**
- * The terms of the stored history in which a compute has really written WAL. {@link proposeHistory} may have added a made-up term, which is
- * left out here. A rescue derives the term of its new replicas from the result. The made-up term would be too high for that: a compute that
- * still runs on a given-up history has a lower term, so its walproposer would restart.
+ * The baseline's terms, without the made-up term that {@link proposeHistory} may have added. A rescue derives the term of its seeds from
+ * these terms. The made-up term would put the seeds above the term of a compute that is still running, and so restart that compute's
+ * walproposer.
  */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;
@@ -296,8 +291,7 @@ export function realTermsOf(known: Baseline | undefined): Term[] {
 }
 
 /**
- * The LSN at which two histories diverge, if it is unknown which of them the pageserver has; otherwise undefined. That is unknown in two
- * cases:
+ * The LSN at which two histories diverge, for as long as the pageserver might have either of them. Undefined except in these two cases:
  * - The conflict between the two histories is still unresolved.
  * - A rescue's plan could choose neither history, and so trusts no replica (see {@link proposeHistory}).
  */
@@ -321,7 +315,8 @@ function sidesOf({ conflict = [], endLsn: forkLsn, fingerprint }: Baseline, logs
   return conflict.map(({ term, lsn: firstLsn }, at) => {
     const own = logs
       .filter((each) => each.commitLsn > forkLsn && writerAt(each.termHistory ?? [], forkLsn)?.term === term)
-      // If both histories were written in the same term, the baseline's fingerprint tells them apart: it matches only `conflict[1]`.
+      // If both histories were written in the same term, tell them apart by the baseline's fingerprint. The fingerprint always belongs to
+      // the second history in `conflict`.
       .filter((each) => !areTwins || continuityOf(fingerprint, each.fingerprints) === (at === 0 ? 'No' : 'Yes'));
     const [log] = own.sort((a, b) => Number(b.commitLsn - a.commitLsn));
     return { log, endLsn: maxLsn(firstLsn, log?.compute === 'None' ? log.commitLsn : INVALID_LSN) };

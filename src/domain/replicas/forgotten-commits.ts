@@ -40,23 +40,23 @@ export function findOwedLsn(
 }
 
 /**
- * The furthest commit that the replica knows of: the higher of its `commitLsn` and its `peerHorizonLsn`. `peerHorizonLsn` can be the higher
- * one, because the storage broker tells even a rolled-back replica how far all members once were. While a compute is streaming, only
- * `commitLsn` counts, because the compute will send the replica the missing WAL. A compute that is merely connected may be a new one, which
- * lacks that WAL.
+ * The furthest commit that the replica knows of, even if it lacks that WAL. A rolled-back replica can learn of such a commit through
+ * `peerHorizonLsn`, which the storage broker passes on from the other members.
+ *
+ * `peerHorizonLsn` is ignored while a compute is streaming, because that compute will send the missing WAL. A mere connection is not
+ * enough: the compute may be a new one, which lacks that WAL too.
  */
 export function knownCommit({ commitLsn, peerHorizonLsn, compute }: ReplicaStatus): Lsn {
   return compute === 'Streaming' ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
 /**
- * Updates the baseline's `owedLsn`, a committed LSN that no replica is known to reach. Say that `shownLsn`, 0/400, is known to be
- * committed, safekeepers 1 and 2 end at 0/300, and safekeeper 3 reports no replica, perhaps because it is unreachable. Then 0/400 is
- * stored. If safekeeper 3 returns with a replica, even from an old disk, its WAL is compared with 0/400. The field is cleared once a
- * replica reaches it.
+ * Updates the baseline's `owedLsn`: a committed LSN that no replica is known to reach. `shownLsn` is such an LSN. It is stored only if some
+ * member reports no replica, for example because it is unreachable. When that member returns, the operator can then check whether it has
+ * the missing commits.
  *
- * It would be wrong to store 0/400 as the commit position of safekeeper 3. That replica would then count as hollow whenever it ends
- * earlier, although a single member may merely lag.
+ * Storing the LSN as that member's own commit position would be wrong. The member would count as hollow if it returned with less WAL,
+ * although a single member may merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnyUnseen = replicas.some(({ status }) => status === undefined);
@@ -104,12 +104,11 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term from before the replicas lost their commits, for the case that the terms stored for the replicas may be too new. Say that
- * some members were unreachable, and elected a compute as soon as they returned. The operator has then read them only after the election,
- * and has stored terms from after the loss.
+ * The last term from before the replicas lost their commits. Undefined if the caller can take that term from the replicas' stored
+ * positions.
  *
- * So if a compute is streaming, and a known commit is on no replica (`owedLsn`), the result is the baseline's term. In all other cases it
- * is undefined, and the caller uses the replicas' stored terms.
+ * The stored positions may be too new if a compute is streaming while a known commit (`owedLsn`) is on no replica. Members that were
+ * unreachable may have elected that compute as soon as they returned, before the operator read them. The baseline's term is used then.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;
@@ -120,8 +119,8 @@ function isContested(baseline: Baseline | undefined): boolean {
 }
 
 /**
- * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. If so, the pageserver cannot go on reading from
- * another history, unless a record of that history happens to begin exactly at the pageserver's position.
+ * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. While it has them, it rejects the WAL of another
+ * history, unless one of that history's records happens to begin exactly at the pageserver's position.
  */
 function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
   const { shortfall, highestLsn } = ingested ?? {};

@@ -20,8 +20,8 @@ export function judgeByElection(baseline: Baseline | undefined, replicas: readon
   // person can allow a copy.
   const mayCopy = replicas.filter(isWitness).length >= witnessBound(replicas.length);
   if (elected === undefined || !mayCopy || replicas.some(isUnheard)) return replicas;
-  // Require that every replica already has the compute's term. A replica that was read just before the election lacks that term, and may
-  // have received the missing WAL since it was read.
+  // A replica proves the loss only if it already has the compute's term. With an older term, it may have been read just before the
+  // election, and may have received the missing WAL since.
   const endsBefore = ({ term, termHistory, flushLsn }: ReplicaStatus) =>
     term === elected.term && termHistory?.at(-1)?.lsn === elected.lsn && flushLsn < elected.lsn;
   const isAccepted = baseline?.term === elected.term && logs.some(({ flushLsn }) => flushLsn === baseline.decidedLsn);

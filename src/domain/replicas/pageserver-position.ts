@@ -32,7 +32,8 @@ export function awaitsPageserver(
 ): boolean {
   if (status === undefined || ingested?.shortfall === undefined) return false;
   const { lowestLsn, highestLsn, shortfall } = ingested;
-  // Only the first shard reports its last commit. That commit proves nothing about a shard at another position.
+  // A replica that has the pageserver's last commit needs no further proof, provided that all shards are at the same position. That
+  // condition is needed because the commit is known only for the first shard.
   if (lowestLsn === highestLsn && hasTakenCommit(status, status.timelineStartLsn, ingested)) return false;
   const hasReadOn = lowestLsn > shortfall.lsn && !differsFromPageserver(status);
   if (hasReadOn || status.timelineStartLsn >= lowestLsn || !needsProof(status, ingested)) return false;
@@ -57,20 +58,21 @@ function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested):
 }
 
 /**
- * Whether the pageserver may have *joined* two histories, by appending this replica's WAL to WAL of a different history. True if the search
- * for a join (see history/joined.ts) was inconclusive. {@link awaitsPageserver} would miss a join: it only checks that the replica has the
- * pageserver's last commit, or that the pageserver has advanced, and both are true after a join too.
+ * Whether the pageserver may have appended this replica's WAL to WAL of a different history (a *join*). That is assumed if the search in
+ * history/joined.ts could neither find a join nor rule one out. The checks in {@link awaitsPageserver} do not help here, because they pass
+ * after a join too.
  */
 export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined): boolean {
   return ingested?.shortfall !== undefined && status?.sharedCommit?.join?.kind === 'Unknown';
 }
 
 /**
- * Whether the replica must count as hollow because a new compute may have overwritten commits on it. That is suspected if the replica has a
- * new term which begins before a known commit (`unseenForkOf`). A suspected replica is compared with the pageserver's last commit:
- * - If the replica has that commit, it is not hollow. If it has different WAL there, it is hollow.
- * - If the comparison is inconclusive, the replica is hollow only if all replicas were once found behind the pageserver (`shortfall`).
- *   Otherwise the members were merely unreachable, and probably have their original WAL.
+ * Whether a new compute may have overwritten commits on the replica, which makes the replica hollow. This is possible only if the replica
+ * has a new term that begins before a known commit (`unseenForkOf`). A comparison with the pageserver's last commit then decides:
+ * - The replica has that commit: false.
+ * - The replica has different WAL there: true.
+ * - The comparison is inconclusive: true only if all replicas were once found behind the pageserver (`shortfall`). Otherwise the members
+ *   were merely unreachable, and probably have their original WAL.
  */
 function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undefined, ingested: Ingested | undefined) {
   if (status === undefined || baseline === undefined || unseenForkOf(baseline, status, ingested) === undefined)
@@ -129,9 +131,8 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
  * timeline was created. Empty replicas are normal then, because a starting compute creates them before it writes.
  */
 function mayBeNew({ isUnwritten, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
-  // `isUnwritten` says that the pageserver has read no WAL of this timeline yet. After a restart of the operator it is unknown, until the
-  // pageserver has responded. Meanwhile assume a new timeline, unless the operator has stored that all replicas were once behind the
-  // pageserver (`shortfall`).
+  // After a restart of the operator, `isUnwritten` is undefined until the pageserver responds. Until then, assume that the timeline is new,
+  // unless its replicas were once found to be behind the pageserver (`shortfall`).
   const hasNoWal = ({ status }: Replica) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN;
   return (isUnwritten ?? shortfall === undefined) && replicas.every(hasNoWal);
 }

@@ -35,10 +35,9 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
 }
 
 /**
- * For a timeline whose members are unknown: if all replicas that look intact now were hollow at the previous read, they stay hollow. Say
- * that all replicas were rolled back from 0/400 to 0/300, and a compute has filled them up to 0/400 again. The new WAL may differ from the
- * lost WAL. The operator may be unable to tell, because it makes no baseline (its record of the WAL's history) while the members are
- * unknown.
+ * Keeps replicas hollow that look intact again, if there is no other intact replica to compare them with. A compute may have filled them
+ * with other WAL than they had lost. This function is for timelines whose members are unknown. The operator makes no baseline for these, so
+ * it might not notice the difference.
  */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
@@ -92,9 +91,8 @@ export function planRefill(
       const admits = { membership: members.membership, term: highestTerm(replicas) };
       return { kind: 'Fence', refill: { ...refill, admits } };
     }
-    // The members' term has already been raised (the fence). Give the compute one grace period to send the missing WAL, and then give up:
-    // raising the term again would not help either. The term is raised again only if `chooseFence` cannot reuse this fence, for example
-    // after the hollow replica's safekeeper has restarted.
+    // The fence is already raised. Give the compute one grace period to send the missing WAL, and then give up, because a second fence
+    // would not help.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
   // Raising the members' term (the fence) forces an election. When that is safe depends on whether the hollow replica can vote:
@@ -103,9 +101,8 @@ export function planRefill(
   //   another, and each read shows a later commit than the read before.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
-  // Stop waiting for the intact replicas to catch up after a second grace period. On a busy timeline, there may never be a read at which
-  // they all have every commit. And if the compute has kept writing for that long without sending the hollow replica anything, it will not
-  // do so later either.
+  // Wait at most two grace periods for the intact replicas to catch up. On a busy timeline, no read may ever show them all with every
+  // commit. Nor will the compute fill the hollow replica by itself, if it has sent that replica nothing for so long.
   if (!(isWaiting || areLevel)) return unchangedForMs(input, hollow) < 2 * gracePeriodOf(input) ? alarm : undefined;
   return interruption(input, members, replicas, hollow) === undefined ? { kind: 'Fence', refill } : alarm;
 }

@@ -21,15 +21,14 @@ export function repairTarget(planned: Planned): SafekeeperId | undefined {
 }
 
 /**
- * The member whose replica `restore` should replace when the member's pod next starts, even if `restore` could not get a copy of the
- * timeline at the moment.
+ * The member whose replica `restore` should replace at the next start of its pod. Unlike `repairTarget`, this function does not check that
+ * there are enough witnesses for a copy.
  */
 export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   if (plan.kind === 'Wait' && (plan.stalled === 'DonorAtSegmentBoundary' || plan.stalled === 'RecoveryKeepsFailing'))
     return replicas.find(({ state }) => state === 'Lost')?.id;
-  // If a replica is missing after its safekeeper has crashed, restart the pod without waiting for the grace period, which `restore` does
-  // not need. The replica may still be on the disk, although the safekeeper has not loaded it. Its directory would then block a pull, and
-  // only `restore` can see that directory.
+  // If a replica went missing when its safekeeper crashed, restart the pod instead of waiting to pull. The replica's directory may still be
+  // on the disk, where it would make every pull fail. Only `restore` can see that directory, and `restore` needs no grace period.
   if (plan.kind === 'Wait' && plan.reason === 'GracePeriod')
     return replicas.find(({ mayBeUnloaded }) => mayBeUnloaded === true)?.id;
   if (plan.kind !== 'Blocked') return undefined;

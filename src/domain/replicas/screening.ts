@@ -16,8 +16,8 @@ export interface ReplicaSummary {
 }
 
 /**
- * Compares a replica's entry in the summary with its last known position. `Advanced` means that the replica has more WAL, in the same
- * term, and nothing else has changed.
+ * Compares a replica's last known position with its entry in the safekeeper's summary of all timelines. `Advanced` means that the replica
+ * has more WAL in the same term, and that nothing else has changed.
  */
 export function compareSummary(
   { baseline, replicas }: Positions,

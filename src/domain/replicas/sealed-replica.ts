@@ -16,9 +16,9 @@ import type { Replica } from './replica-state.ts';
 export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
   const answer = input.observation.get(id)?.answer;
   if (answer?.kind !== 'NotFound' || answer.seal === undefined) return undefined;
-  // Plan no restart if the copy needs a person's consent to a loss, and the seal is `Unmanaged`. Such a pod lacks the roster annotation by
-  // which the operator would pass the consent to `restore`, so a person has to remove the seal instead. The operator tries a pull
-  // meanwhile, because that is its only way to find out whether the seal is gone.
+  // A copy that may lose commits needs a person's consent, which reaches `restore` through the pod's roster. With an `Unmanaged` seal, the
+  // operator cannot pass the consent on, so a person has to remove the seal instead. Meanwhile the operator tries a pull, which is its only
+  // way to find out whether the seal is gone.
   if (answer.seal === 'Unmanaged' && acceptedLoss !== undefined) return undefined;
   const repair = { id, acceptedLoss };
   const message = `The replica of safekeeper ${id} is sealed, and can be restored now.`;
@@ -40,10 +40,10 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
 }
 
 /**
- * Plans the restart of a member with a sealed replica, while a compute streams to the only intact replica. This situation arises when two
- * pods could not reach each other, and both sealed their replicas. After the restart, `restore` tests whether the compute is alive, and if
- * so copies the intact replica. No restart is planned here in two cases:
- * - The compute has already failed such a test.
+ * Plans to restart a safekeeper with a sealed replica, if only one replica is intact and a compute is streaming to it. That happens when
+ * two pods could not reach each other, and both sealed their replicas. After the restart, `restore` copies the intact replica if a test
+ * shows that the compute is alive. No restart is planned here in two cases:
+ * - The compute has already failed that test.
  * - A person has accepted a loss, so the copy does not depend on a compute.
  */
 export function planSealedBesideSurvivor(

@@ -25,10 +25,9 @@ export function findDetached(
 }
 
 /**
- * Finds a member that blocks another member's restart, because the running compute has sent it no WAL for a long time. Say that safekeeper
- * 3 is to restart, so that `others`, the remaining intact replicas, are 1 and 2. If 2 gets no WAL, commits would stop during the restart,
- * so 2 is returned. Waiting does not help, because the compute may not even know safekeeper 2. Undefined if the rest of `others` are a
- * majority.
+ * Finds a member that has got no WAL from the compute for a long time, and so blocks the restart of another member. `others` are the intact
+ * replicas that would stay up during the restart. Commits would stop unless those that do get WAL are a majority; if they are, the result
+ * is undefined. Waiting does not help, because the compute may not even know the member.
  */
 export function findLongDetached(
   { observation, memory, policy, nowMs }: Pick<PlanInput, 'observation' | 'memory' | 'policy' | 'nowMs'>,

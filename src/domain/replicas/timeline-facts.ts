@@ -59,7 +59,7 @@ export interface MemberFacts {
   readonly damaged: Ids;
   /** Members that were replaced, or are being replaced. */
   readonly replaced: Ids;
-  /** Whether the successors of the `replaced` members have had the timeline. */
+  /** Whether the successors of the `replaced` members have received the timeline. Stays true if they lose it later. */
   readonly hasMoved: boolean;
   /**
    * Whether the compute knows the new members. Either the compute was seen connected to the successors, or the storage controller has sent
@@ -137,9 +137,8 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
     idsOf(({ id, state }) => state === kind || (known.includes(id) && state !== 'Present' && !isGone(state)));
   return {
     ...before,
-    // If the members are unknown now and a member was replaced, keep the last known members. Say that safekeeper 4 has taken the place of
-    // safekeeper 3, and somebody then changes `spec.replace` to name 5 as the successor of 3. Only the stored members then show that 4 is a
-    // member.
+    // After a replacement, keep the last known members even if the members cannot be determined now. If somebody changes `spec.replace` to
+    // name a different successor, only this stored list still shows that the first successor is a member.
     members: members?.all ?? (before.replaced.length > 0 ? before.members : []),
     membersWhenWhole: isWhole ? members.all : hasGeneration ? [] : before.membersWhenWhole,
     holders: isWhole ? members.all : sortedIds(holders),
@@ -153,9 +152,9 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /**
- * Whether a compute may have been elected by replicas that lack commits (see `MemberFacts.hadOutdatedVoters`). Once true, the result stays
- * true until enough intact replicas have WAL again. The empty replicas that a rescue creates do not count for that, because such a compute
- * can still connect to them long after the rescue has ended.
+ * Whether a compute may have been elected by replicas that lack commits. Once true, the result stays true until there are enough witnesses
+ * again. Witnesses without WAL, such as a rescue's seeds, are not counted: the wrongly elected compute can still connect to them long after
+ * the rescue.
  */
 function hadOutdatedVoters(before: MemberFacts, members: Planned['members'], replicas: readonly Replica[]): boolean {
   if (members === undefined) return before.hadOutdatedVoters;
@@ -230,9 +229,9 @@ export function learnPositions(
  * The position to store for a hollow replica: the one from before it lost WAL. If its current, lower position were stored, the replica
  * would look healthy at the next read, which compares it with the stored position.
  *
- * One exception raises the stored commit position. After Neon has switched to a new history of WAL, the replicas of that history count as
- * hollow until a person's decision is carried out. A compute may commit on them meanwhile. These commits are stored, so that `restore`
- * notices if such a replica is rolled back.
+ * The stored commit position can still rise after the timeline has switched to a new history. Replicas of the new history count as hollow
+ * until a person's decision is carried out, but a compute may go on committing on them. Storing those commits lets `restore` notice if such
+ * a replica is rolled back.
  */
 function positionOfHollow(known: RecordedReplica, log: Log, baseline: Baseline | undefined): RecordedReplica {
   if (baseline?.replacedBytes === undefined || !hasWal(log)) return known;
@@ -252,11 +251,10 @@ function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
 
 /**
  * Raises the stored commit position of a hollow replica to `owedLsn`, so that the replica stays hollow until its WAL reaches that LSN.
- * `owedLsn` is a committed LSN after the baseline's end, usually the pageserver's position. Say that the baseline ends at 0/300, and
- * `owedLsn` is 0/400. A hollow replica whose WAL reaches 0/300 then gets the commit position 0/400. A replica with less WAL keeps its
- * stored position.
+ * `owedLsn` is a committed LSN after the baseline's end, usually the pageserver's position. A replica that does not even reach the
+ * baseline's end keeps its stored position.
  *
- * If a person has given up the missing WAL with `force-donor`, a position that was raised to 0/400 is lowered to 0/300 again.
+ * Once a person gives up the missing WAL with `force-donor`, a raised position is lowered to the baseline's end.
  */
 function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
   if (!('term' in known)) return known;
@@ -332,8 +330,8 @@ export function isExplained({ baseline, replicas }: Positions, ingested: Ingeste
 }
 
 /**
- * Whether a member that has lost its replica must come back with all commits that it had before. It must if those commits belong to the
- * timeline's current history. If the member then returns with an old disk that lacks them, its replica is hollow, and not merely lagging.
+ * Whether the commit position that is stored for a lost replica still applies. It applies if those commits belong to the timeline's current
+ * history. If the member then returns with an old disk that lacks them, its replica counts as hollow, and not as merely lagging.
  */
 function isOwed(
   position: KnownPosition,

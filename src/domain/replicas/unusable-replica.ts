@@ -84,10 +84,9 @@ function repairOf(
 }
 
 /**
- * Whether the compute may be leaving out the hollow replica's safekeeper, because its list of safekeepers omits it. A repair does not help
- * then: the new copy gets no WAL, and looks hollow again at the next commit. That is because the compute advances `peer_horizon_lsn`, the
- * LSN that all members are supposed to have, without waiting for this safekeeper. A timeline with generations is not checked, because its
- * membership configuration names the members.
+ * Whether the hollow replica's safekeeper may be missing from the compute's list of safekeepers. A repair does not help then. The new copy
+ * gets no WAL, while the compute advances `peer_horizon_lsn` without it, so the copy soon looks hollow again. A timeline with generations
+ * is not checked, because its membership configuration names the members.
  */
 function leftOut(
   hollow: Replica,
@@ -99,8 +98,8 @@ function leftOut(
 }
 
 /**
- * Why a compute was able to create this hollow replica. The advice uses the result to say how to prevent a repeat. Undefined if the replica
- * has the timeline's membership configuration, because the replica then comes from an old disk, and not from a compute.
+ * The gap in the setup that let a compute create this replica again, empty. The operator uses it to advise how to prevent a repeat.
+ * Undefined if the replica has the timeline's membership configuration: such a replica comes from an old disk, and not from a compute.
  */
 function originOf(hollow: Replica, members: Members): BadReplica['origin'] {
   if (members.membership.generation === 0) return 'NoGenerations';

@@ -26,8 +26,8 @@ export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending
   const statuses = seeded.map(({ status }) => status);
   const written = statuses.filter(({ flushLsn }) => flushLsn > lsn);
   const highest = highestTerm(replicas);
-  // If a replica's term is higher than `ownTerm`, the term in which the rescue writes, a compute has been elected meanwhile. That compute
-  // has either kept the rescue's WAL record, or written WAL of its own.
+  // The rescue writes its WAL record in the term `ownTerm`. A higher term on any replica means that a compute has been elected since. If
+  // the seeds have WAL by now, the rescue must write nothing more: that compute has either kept the record, or written WAL of its own.
   const isDeposed = ownTerm === undefined || highest > ownTerm;
   if (isDeposed && written.length === 0) return save({ ...rescue, ownTerm: fenceTerm(highest, wallTimeMs) });
   const isOurs = written.every(({ lastLogTerm }) => lastLogTerm === ownTerm);

@@ -110,15 +110,12 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
- * Checks whether the pageserver may have read another history than the baseline's (`known`) without the operator noticing. If so, returns
- * the LSN at which that history diverges from the baseline. `ingestedLsn` is the pageserver's position, and `startedMs` the wall time at
- * which the pageserver started.
+ * The LSN at which the pageserver may have left the baseline's history (`known`) unnoticed, by reading from a replica that diverges there.
  *
- * Say that a replica diverges from the baseline at 0/300, and the pageserver is at 0/400. The result is 0/300 in either of two cases:
- * - The replica's WAL reaches 0/400, and its commit position is not after 0/400. So the pageserver may have got to 0/400 by reading this
- *   replica.
- * - The replica ends before 0/400, but may have been longer before its disk was rolled back. That is assumed only if its last term is
- *   higher than the baseline's, and the pageserver has restarted since the operator last confirmed the baseline (`readAtMs`).
+ * Such a replica must diverge before the pageserver's position (`ingestedLsn`), and have no commits after that position. Its WAL must also
+ * reach that position, or may have reached it before a rollback of the disk. A rollback is assumed only if the replica's last term is
+ * higher than the baseline's, and the pageserver has restarted since the baseline was last confirmed. `startedMs` is the wall time of the
+ * pageserver's start.
  */
 export function forkOfPageserver(
   known: Baseline,
@@ -134,12 +131,11 @@ export function forkOfPageserver(
 }
 
 /**
- * The LSN at which a compute may have begun to overwrite commits, because it was elected on outdated disks. Say that the previous baseline,
- * `before`, knows of commits up to 0/400 (`owedLsn`). The current baseline, `after`, has a new term that begins at 0/300. The result is
- * then 0/300. If there are several such terms, the first counts.
+ * The LSN at which a compute that was elected on outdated disks may have begun to overwrite commits. That is the start of the first new
+ * term in the current baseline (`after`) that begins before the last commit known to the previous baseline (`before.owedLsn`).
  *
- * Undefined unless the pageserver has restarted (`startedMs`) since `before` was read. Only a restarted pageserver would accept other WAL
- * in place of those commits.
+ * Undefined unless the pageserver has restarted since the previous baseline was read. Only a restarted pageserver would accept other WAL in
+ * place of those commits.
  */
 export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
   const { owedLsn, term, readAtMs } = before;
@@ -161,9 +157,9 @@ export function withMissingBranchPoint(
   const endLsn = members.map(({ flushLsn }) => flushLsn).reduce(maxLsn, INVALID_LSN);
   const pointLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, INVALID_LSN);
   if (endLsn === INVALID_LSN || pointLsn <= endLsn) return undefined;
-  // If a compute is streaming, note the missing WAL as lost (`replacedBytes`) instead of extending the baseline. The baseline already has
-  // that compute's term, so an extended baseline would claim that this compute wrote the WAL up to the branch point. The compute's next WAL
-  // would then be mistaken for the missing WAL.
+  // If a compute is streaming, it will write other WAL in place of the missing WAL. So note the missing WAL as replaced, and do not extend
+  // the baseline. The baseline already ends in this compute's term, so after an extension the compute's new WAL would be mistaken for the
+  // missing WAL.
   const hasGoneOn = members.some(({ compute }) => compute === 'Streaming');
   return hasGoneOn ? { ...baseline, replacedBytes: pointLsn - endLsn } : { ...baseline, endLsn: pointLsn };
 }

@@ -30,8 +30,8 @@ export function branchPointOf(
   const soundLsn = minLsn(lowestLsn, baseline?.joinedLsn ?? lowestLsn);
   if (lowestLsn === highestLsn) return soundLsn;
   const span = baseline?.replacedSpan;
-  // Find the end of all WAL that other histories have replaced. If that happened several times, `replacedSpan` describes only the first
-  // replacement, whereas `replacedEndLsn` covers the later ones too.
+  // Find where the overwritten WAL ends. If WAL was overwritten several times, `replacedSpan` describes only the first time, and
+  // `replacedEndLsn` covers the later times too.
   const oldEndLsn = maxLsn(span?.untilLsn ?? INVALID_LSN, baseline?.replacedEndLsn ?? INVALID_LSN);
   const isLeftBehind = rescue?.phase === 'Resuming' && lowestLsn <= (rescue.pageserverLsn ?? rescue.lsn);
   const bounds = [
@@ -52,9 +52,9 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
 }
 
 /**
- * The id that the status advises for a new branch. Creating a branch with this id retires the timeline. The id changes whenever the advised
- * LSN changes, so a branch that was created from outdated advice does not retire the timeline. If a person has to choose the LSN, the id
- * does not depend on any LSN, and so stays the same.
+ * The id for the branch that a person is advised to create when the timeline cannot be rescued. Creating a branch with this id retires the
+ * timeline. The id depends on the advised branch point, so that following outdated advice retires nothing. If the person has to choose the
+ * branch point, the id is fixed.
  */
 export function newBranchIdOf(timeline: TenantTimelineId, ...facts: Parameters<typeof branchPointOf>): string {
   const isChosenByPerson = doubtAboutShards(...facts)?.kind === 'Unproven';

@@ -26,8 +26,8 @@ export interface BranchLink {
   readonly isReached: boolean;
   readonly lost: LostBranches | undefined;
   /**
-   * Set if the `BranchFacts` of any timeline list this branch or its ancestor as lost. It is the id of the rescue that gave up the WAL at
-   * the branch point.
+   * The id of the rescue that gave up WAL on which this branch is built. Set if the operator has stored the branch or its ancestor as lost
+   * (see `BranchFacts`).
    */
   readonly lostWith: string | undefined;
 }
@@ -51,9 +51,8 @@ export const LOST_BRANCHES_MAX = 1_000;
  * Says why a branch cannot go on; undefined if its ancestors have all WAL that the branch needs. `links` leads from the branch up through
  * its ancestors.
  *
- * If the operator has already stored the branch as lost, `storedWith` is the id of the ancestor's rescue that caused the loss. The branch
- * then stays lost, even after the ancestor's SafekeeperTimeline is deleted. The only way back is that this same rescue takes the branch off
- * its list of lost branches.
+ * `storedWith` is set if the branch is already stored as lost, and names the rescue that caused the loss. Such a branch stays lost, even
+ * after the ancestor's SafekeeperTimeline is deleted, unless that rescue removes it from its list of lost branches.
  */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {
   const isListed = ({ branch, lost }: BranchLink) =>
@@ -83,8 +82,8 @@ export function lostBranchesAfter(
   keptLsn: Lsn,
 ): readonly TimelineId[] {
   if (pageserver.kind !== 'Position') return planned;
-  // A branch that begins after `keptLsn` is lost, unless it was created from WAL that was written after the loss. Such a new branch is
-  // recognized by two facts: the plan does not list the branch, and the pageserver has WAL up to the branch point.
+  // A branch that begins after `keptLsn` is lost, unless it was created later, from new WAL. A branch counts as new if the rescue's plan
+  // did not list it as lost, and the pageserver has WAL up to its branch point.
   const beyond = branchesBeyond(pageserver, keptLsn).flatMap(({ timelineId, lsn }) =>
     planned.includes(timelineId) || lsn > pageserver.highestLsn ? timelineId : [],
   );
