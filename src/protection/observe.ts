@@ -147,9 +147,8 @@ export class Observer {
   }
 
   /**
-   * Takes note of the result of writing the PodDisruptionBudget. The operator tests in a dry run whether admission policies accept its
-   * budget, and caches the answer. If a real write is refused, that answer is dropped, because somebody may have added a policy since the
-   * dry run.
+   * Updates the caches after an attempt to write the PodDisruptionBudget. A refused write suggests that somebody has added an admission
+   * policy, so the dry run that tests for such policies is repeated.
    */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
@@ -172,9 +171,9 @@ export class Observer {
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
     const protection = view.status.protection ?? NOTHING_YET;
     const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
-    // The operator tells `restore` each timeline's WAL position in a pod annotation, so that `restore` can notice a volume that was rolled
-    // back. A rollback can happen only while a safekeeper is down. So while all safekeepers are up, keep the old positions, which saves
-    // writes.
+    // A pod annotation tells `restore` each timeline's WAL position, so that `restore` can notice a volume that went back to a snapshot.
+    // That can happen to a volume only while its safekeeper is down. So while all safekeepers are up, save writes by keeping the old
+    // positions.
     const areAllUp = neededIds(view).every((id) =>
       view.pods.some((pod) => idOf(view, pod) === id && isServing(view, pod)),
     );
@@ -268,8 +267,8 @@ export class Observer {
   }
 
   private async readPermission(round: Round, view: ClusterView): Promise<boolean | undefined> {
-    // Skip the permission check if the safekeepers are listed by URL and were never seen in pods. The operator then has no pod to label,
-    // and no old label to remove.
+    // The permission to change pods is not needed if the safekeepers are listed by URL and were never seen in pods. There are then no
+    // labels to add or remove.
     if (view.spec.source.kind === 'static' && view.identities.every(({ slot }) => slot === undefined)) return false;
     const ask = () => mayChangePods(this.options.client, view.namespace, round.signal);
     return await attempt(round, 'check permissions', () =>
@@ -280,9 +279,9 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the StatefulSets and Deployments again whenever the pods or the spec change. With a stale copy, the operator could take outdated
-    // pods for up-to-date ones. If `guardRollouts` has just been turned off, the operator would then remove the label `guarded` from those
-    // pods, and Kubernetes could delete them all at once.
+    // Read the StatefulSets and Deployments again whenever the pods or the spec change, because a stale copy could hide a rollout. If
+    // `guardRollouts` has just been turned off, the operator would then stop guarding pods that still await their update, and Kubernetes
+    // could delete them all at once.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),

@@ -74,9 +74,9 @@ export function plan(seen: Observed): Plan {
 }
 
 /**
- * Keeps the operator out of rollouts if the admission policy for `guardRollouts` is missing. Without the policy, StatefulSets and
- * ReplicaSets delete outdated pods themselves, so the operator must not evict further pods. To that end, every pod's rollout state except
- * `OnDelete` is replaced by `Released`, for which the operator plans no rollout.
+ * Stops the operator from evicting pods for a rollout while the admission policy for `guardRollouts` is missing. Without that policy,
+ * Kubernetes replaces the pods itself, and the operator must not take down further ones. The pods therefore get the state `Released`, for
+ * which no rollout is planned. Pods that a person has to restart (`OnDelete`) keep their state.
  */
 function guardedStates({ guard = 'Installed', rolloutStates }: Observed): RolloutStates {
   if (guard === 'Installed') return rolloutStates;
@@ -105,9 +105,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // Restart no pod in a reconcile that changes `status.protection.repair`, for example by ending a repair. Another pod may need a repair
-  // too, which the operator can plan only after the new status is stored. Without this wait, a rollout could restart that pod before its
-  // repair is planned.
+  // If a repair has just ended or changed, restart no pod until that is stored in the status. Only then can the operator plan the next
+  // repair. Without this wait, a rollout could restart a pod that needs a repair before that repair is planned.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
@@ -147,8 +146,8 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs, states: Roll
 function hasUnfitTemplate(observed: Observed, pod: Pod, state: RolloutState | undefined): boolean {
   const rehearsal = rehearsalOf(observed, pod);
   if (rehearsal?.restore !== 'Template') return false;
-  // If the running pod is up to date, its replacement will be the same, so judge the running pod instead of the template. Only the running
-  // pod shows what webhooks change, for example an image name that was rewritten to point at a mirror.
+  // Predict the next pod from the running pod if that is up to date, and otherwise from the template. The running pod is the better guide,
+  // because it includes changes by webhooks, such as an image name that points at a mirror.
   const next = state === 'Current' || state === 'Unproven' ? pod : rehearsal.next;
   return !mayReadStorage(pod, next, observed.pods, observed.operator?.image);
 }

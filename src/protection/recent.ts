@@ -41,10 +41,7 @@ export class Recent<Value> {
 
 export const RECHECK_MS = 10_000;
 export const SLOW_RECHECK_MS = 5 * 60_000;
-/**
- * How long a result stays cached if the operator normally refreshes it at every change. This limit matters only if the operator misses a
- * change.
- */
+/** The cache lifetime for results that are refreshed at every change anyway. It is a safety net in case the operator misses a change. */
 export const FALLBACK_RECHECK_MS = 15 * 60_000;
 const GRANTED_RECHECK_MS = 60_000;
 

@@ -126,9 +126,8 @@ export class ProtectionReconciler {
     };
     entry.reconciledAtMs = clock.monotonicMs();
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
-    // Reconcile more often during a rescue. The interval is then four times the duration of this reconcile, but between `RESCUE_STEP_MS`
-    // and the normal `STEP_MS`. It depends on the duration so that the slow reconciles of a large cluster do not take CPU time away from
-    // the rescue.
+    // Reconcile more often during a rescue. But scale the interval with the duration of this reconcile, so that the slow reconciles of a
+    // large cluster do not take CPU time away from the rescue.
     const rescueStepMs = Math.max(RESCUE_STEP_MS, 4 * (clock.monotonicMs() - entry.reconciledAtMs));
     entry.stepMs = scanned(key)?.isRescuing() === true ? Math.min(STEP_MS, rescueStepMs) : STEP_MS;
     const before = entry.outcome;

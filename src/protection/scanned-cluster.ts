@@ -30,18 +30,15 @@ export interface RepairOutlook {
   readonly obstacles: readonly LastingBlocker[];
   /** The reasons for which the command `repair` would refuse to restart the pod. */
   readonly refusals: readonly Blocker[];
-  /**
-   * Set if the safekeeper's replacement pod would get `restore` from the pod template, and that `restore` cannot be used to read remote
-   * storage.
-   */
+  /** Set if the pod template has its own `restore` container, which is too old or lacks the settings to fetch WAL from remote storage. */
   readonly lacksStorageAccess?: boolean | undefined;
   /** Set if the safekeeper's data is on a volume, and so outlasts a restart of its container. */
   readonly hasPodVolume?: boolean | undefined;
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
   /**
-   * Set if this safekeeper can be stopped safely, but only after a person has stopped the computes of all timelines that lack a replica.
-   * While those computes run, a timeline needs this safekeeper for its quorum, so another safekeeper would have to be repaired first.
+   * Set if a timeline needs this safekeeper for its quorum, but a person can still stop the safekeeper safely. The person must first stop
+   * the computes of all timelines that lack a replica.
    */
   readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
@@ -87,8 +84,10 @@ export interface ScannedCluster {
    */
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
   /**
-   * The timelines and their WAL positions, which the operator passes to `restore` in a pod annotation. Undefined before the first scan. To
-   * save writes of that annotation, pass the previous list as `kept`: a timeline whose WAL has merely grown then keeps its old position.
+   * The timelines and their WAL positions, which the operator passes to `restore` in a pod annotation. Undefined before the first scan.
+   *
+   * If the caller passes the previous list as `kept`, timelines whose WAL has merely grown keep their old positions. The annotation then
+   * has to be written less often.
    */
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */
@@ -98,8 +97,8 @@ export interface ScannedCluster {
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
   readonly clientAt: (url: string) => SafekeeperClient;
   /**
-   * Up to `count` timelines of safekeeper `id`. For each timeline, `witness` is the id of another safekeeper that has a replica of it. The
-   * selection begins at the index `from` in the safekeeper's timelines, and wraps around at the end.
+   * Picks up to `count` of the timelines of safekeeper `id`, each with a `witness`: another safekeeper that has the timeline too. It starts
+   * at position `from` in the list of timelines, and wraps around at the end.
    */
   readonly sharedWith: (
     id: number,

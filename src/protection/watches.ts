@@ -14,8 +14,8 @@ export interface WatchesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'watch'>;
   readonly stop: AbortSignal;
   /**
-   * How many more watches this class may open, counted over all clusters. Each watch takes a connection to the API server. The limit leaves
-   * enough connections for the operator's essential watches, which are opened outside this class.
+   * How many more watches may be opened. All clusters share this counter. Each watch takes a connection to the API server, and the limit
+   * leaves enough connections for the operator's essential watches, which are not counted here.
    */
   readonly watchSlots: { free: number };
 }

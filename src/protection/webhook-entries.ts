@@ -18,9 +18,9 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
-  // A safekeeper that was replaced (`spec.replace`) must never run again. `restore` keeps it from starting, but learns of the replacement
-  // only from the webhook. So with `failurePolicy: Fail`, a pod that uses the old safekeeper's claim must not be created while the webhook
-  // is down, even if its template has `restore`. Listing the claim in `awaitedClaims` has that effect.
+  // A safekeeper that was replaced (`spec.replace`) must never run again. `restore` stops it from starting, but only if the webhook has
+  // told `restore` about the replacement. So with `failurePolicy: Fail`, add the old safekeeper's claim to `awaitedClaims`. No pod that
+  // uses the claim can then be created while the webhook is down.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {
@@ -41,12 +41,11 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
 }
 
 /**
- * During a volume replacement, returns the new PersistentVolumeClaim and the other safekeepers' nodes. Until the new pod is scheduled, the
- * webhook keeps the scheduler from putting the claim's volume on one of those nodes.
+ * Tells the webhook which claim is getting a new volume, and which nodes that volume must avoid because other safekeepers are there. The
+ * webhook refuses those nodes until the new pod is scheduled.
  *
- * The scheduler may keep choosing a refused node, which leaves the pod `Pending`. The operator fixes that once a node is free, by creating
- * the pod again with a node affinity. `repair --new-disk` has exited by then, and could not fix it. So replacements by that command are not
- * guarded in this way.
+ * This applies only to replacements by the operator, not to those by `repair --new-disk`. If the scheduler keeps choosing a refused node,
+ * somebody has to create the pod again with a node affinity once a node is free. The command has exited by then.
  */
 function guardedClaim(evidence: Evidence): GuardedClaim | undefined {
   const own = disksUnderWay(evidence, evidence.nowMs).find((disk) => disk === evidence.status.internal?.newDisk);

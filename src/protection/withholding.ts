@@ -14,7 +14,10 @@ import { admittedImage } from './proofs/rehearsals.ts';
 // because a pod without `restore` is better than no pod. But `restore` is never left out if the spec says `failurePolicy: Fail`, or if the
 // pod's volume is being replaced by an empty one (webhook/admit.ts).
 
-/** A safekeeper that the operator has evicted, and whose new pod cannot be created or started because of the `restore` container. */
+/**
+ * A safekeeper that cannot come back after the operator has evicted its pod, because `restore` keeps the new pod from being created or from
+ * starting.
+ */
 export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
   readonly safekeeper: number;
   /** The new pod; undefined if the API server refuses it. */
@@ -32,7 +35,7 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
   const stuck = findStuck(evidence);
   if (stuck !== undefined && !isWithheldFrom(failed, stuck.safekeeper)) {
     const { reason, message, safekeeper } = stuck;
-    // If the `restore` container works in other pods, only this safekeeper's new pods go without it.
+    // If `restore` works in other pods, leave it out only for this safekeeper, not for the whole cluster.
     const worksElsewhere = pods.some((pod) => isReady(pod) && hasPulled(pod, admittedImage(rehearsals, image)));
     const safekeepers = worksElsewhere ? [...(failed?.safekeepers ?? []), safekeeper] : undefined;
     return { reason, message, image, generation, safekeepers };
@@ -51,9 +54,10 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // If a pull secret seems to be missing and no pod has pulled the image of `restore`, leave `restore` out of new pods. But do not start
-  // leaving it out while all pods are gone or still starting (`isUntried`). No pull has failed yet in that case, and after all pods were
-  // down, a disk is especially likely to need `restore`.
+  // Leave `restore` out of new pods if its image seems to need a missing pull secret, and no pod has pulled the image.
+  //
+  // The exception is while all pods are gone or still starting, and no pull has failed yet. The previous decision then stands, because
+  // after such an outage a disk is especially likely to need `restore`.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -62,11 +66,10 @@ function foresee(
 }
 
 /**
- * The operator's last eviction of a pod, as long as its result is not known. The result is known, for example, once the safekeeper is back.
+ * The operator's last eviction of a pod, if that eviction has no result yet, such as that the safekeeper is back.
  *
- * If `restore` keeps the evicted pod's replacement from starting, the operator may have that pod created again without `restore`. That is
- * safe, because the safekeeper was seen with its replicas just before the eviction. Any other pod that cannot start may have an empty disk,
- * and so must keep `restore`.
+ * Only the evicted pod may be created again without `restore`, if `restore` keeps it from starting. That is safe, because its safekeeper
+ * was seen with its replicas just before the eviction. Any other pod that cannot start may have an empty disk, and so must keep `restore`.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -113,10 +116,10 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /**
- * Describes why the `restore` container cannot run in this pod. Returns undefined if the container is not at fault:
- * - It is still at work.
- * - It has written its report into its termination message, which proves that it can run. If the safekeeper still does not start, the cause
- *   is the disk, because `restore` never holds back a safekeeper whose disk is intact.
+ * Describes why the `restore` container cannot run in this pod. Returns undefined if the container is still at work, or has succeeded.
+ *
+ * It also returns undefined if `restore` has failed but left a report, which proves that it can run. The fault then lies with the disk,
+ * because `restore` never holds back a safekeeper whose disk is intact.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {

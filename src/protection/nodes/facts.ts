@@ -59,8 +59,8 @@ export interface Surroundings {
 /** All facts on which the replacement of one safekeeper's volume is decided. */
 export interface DiskFacts extends Surroundings {
   /**
-   * The cluster and its pods. Read the pods from the API server before reading `claim`. If the claim were read first, it could be replaced
-   * between the two reads by a new claim of the same name. A pod on the new claim would then seem to use the old one, and be deleted.
+   * The cluster and its pods. The pods must be read before `claim`. In the other order, the claim could be replaced between the two reads.
+   * A pod on the new claim, which has the same name, would then be mistaken for a user of the old claim, and be deleted.
    */
   readonly view: ClusterView;
   readonly id: number;
@@ -104,10 +104,7 @@ export function earlierDisk(view: ClusterView, id: number): NewDisk | undefined 
   return [...ordersIn(view.orderedDisk), view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
 }
 
-/**
- * The earliest time at which the safekeeper's pod could have started: when its node came back or when the pod was created, whichever is
- * later. NaN while the safekeeper's node is down.
- */
+/** The time since which both the safekeeper's node is back and its pod exists, so that the pod could start. NaN while the node is down. */
 export function startableSinceMs(view: ClusterView, { safekeeper, backSince = '' }: Outage): number {
   const created = podsOf(view, safekeeper).flatMap(({ metadata }) => metadata.creationTimestamp ?? []);
   return Math.max(...[backSince, ...created].map((time) => Date.parse(time)));

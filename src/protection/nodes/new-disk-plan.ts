@@ -107,8 +107,8 @@ function decide(facts: DiskFacts): DiskStep {
 }
 
 /**
- * The time at which the delay of `replaceVolumesAfter` ends; NaN while the safekeeper may still be running. If the node has come back, the
- * delay is extended, to give the node time to start the pod.
+ * The earliest time at which the operator may replace the volume: `replaceVolumesAfter` after the safekeeper stopped. NaN while the
+ * safekeeper may still be running. If the node has come back, the operator waits longer, to give the node time to start the pod.
  */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
@@ -139,9 +139,8 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
 /**
  * The next step of a volume replacement while the new pod is not scheduled. Usually the step is to wait.
  *
- * The exception is that the scheduler may keep choosing another safekeeper's node for the pod (see `placeByNames`). The step then stores a
- * list of nodes to avoid. A later step deletes the pending pod, and the webhook gives the next pod a node affinity that excludes those
- * nodes.
+ * But waiting does not help if the scheduler keeps choosing another safekeeper's node. If that may happen, the step stores a list of nodes
+ * to avoid. A later step deletes the pending pod, so that it is created again with a node affinity that excludes those nodes.
  */
 function awaitNode(facts: DiskFacts, claim: Claim, decided: NewDisk): DiskStep {
   const placement = facts.operator === undefined ? undefined : placeByNames(facts, claim, decided);
@@ -151,8 +150,8 @@ function awaitNode(facts: DiskFacts, claim: Claim, decided: NewDisk): DiskStep {
 }
 
 /**
- * Whether the safekeeper's claim is bound to the volume that is to be replaced. Either the old claim still exists, or a person has bound a
- * new claim to the old volume.
+ * Whether the safekeeper still has the volume that is to be replaced. That can be true even after the old claim was deleted, if a person
+ * has bound a new claim to the old volume.
  */
 export function hasOldVolume({ claim, decided }: DiskFacts): boolean {
   return decided?.volume !== undefined && claim?.spec.volumeName === decided.volume.volume;
@@ -182,9 +181,8 @@ function whyNotYet(facts: DiskFacts): string | undefined {
 }
 
 /**
- * Why the safekeeper has to keep its old disk: timelines still need the data on that disk, `restore` could not refill a new disk, or
- * gate.ts forbids removing the pod. `planNewDisk` calls this function when it decides on the replacement, and again before it deletes the
- * old claim or the old pod.
+ * Why the safekeeper has to keep its old disk: timelines still need its data, `restore` could not refill a new disk, or the pod may not be
+ * removed now. This is checked when the replacement is decided, and again before the old claim or the old pod is deleted.
  */
 function whyNeeded({ view, id, decided, acceptsLoss, nextPodProblem, nowMs }: DiskFacts): Objection | undefined {
   const [pod] = podsOf(view, id);
@@ -277,12 +275,12 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 }
 
 /**
- * Whether an upgrade of the Kubernetes nodes is stuck until this safekeeper runs again. That is assumed if all of the following hold:
+ * Whether this safekeeper's outage seems to block an upgrade of the Kubernetes nodes. The signs are:
  * - This safekeeper's node was drained.
- * - Another safekeeper's node is cordoned too. The drain of that second node waits for this safekeeper, and after a timeout may remove the
- *   other safekeeper's pod despite the PodDisruptionBudget.
- * - There is a new node, or an autoscaler that can add one. Without that, the two nodes may just be under maintenance, and the pod may
- *   return to its old node.
+ * - Another safekeeper's node is cordoned too, so its drain is probably waiting for this safekeeper.
+ * - There is a new node, or an autoscaler that can add one. Otherwise this may be mere maintenance, after which the old node returns.
+ *
+ * Waiting is risky then, because the second drain may time out, and remove the other safekeeper's pod despite the PodDisruptionBudget.
  */
 function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
@@ -294,9 +292,9 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 }
 
 /**
- * Whether the safekeeper's node is up again but has lost the disk. That happens if a replaced or wiped machine registers under the old
- * node's name. A node that came back after the operator's decision to replace the volume does not count: it is treated like any node that
- * is up, and so the replacement is cancelled.
+ * Whether the safekeeper's node is up again but has lost the disk, as when a new or wiped machine registers under the old node's name.
+ *
+ * The result is false if the node came back only after the operator had decided to replace the volume. That cancels the replacement.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;
@@ -314,8 +312,8 @@ function isNewerThan(volume: DiskFacts['volume'], node: Node | undefined): boole
 }
 
 /**
- * Why the replacement has to wait for the limit of one replacement an hour. The limit does not apply if the disk is gone with its machine,
- * as in the upgrade of a node pool, because waiting cannot bring such a disk back.
+ * Enforces the limit of one volume replacement an hour, and returns a message if this replacement has to wait. The limit does not apply if
+ * the disk's machine is gone, as after an upgrade of a node pool, because waiting cannot bring that disk back.
  */
 function whyTooSoon(facts: DiskFacts): string | undefined {
   const { view, claim, decided, nowMs } = facts;

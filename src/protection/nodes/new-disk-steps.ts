@@ -31,8 +31,8 @@ export async function takeStep(
       }
       case 'DeleteClaim': {
         const { name, uid = '', resourceVersion = '' } = step.claim.metadata;
-        // Delete the claim only if it is unchanged since it was read. Kubernetes may have bound it to a volume in the meantime. The
-        // operator has not set that volume's reclaim policy to `Retain`, so the volume could be deleted together with the claim.
+        // Delete the claim only if it is unchanged since it was read. Otherwise it may have been bound to a volume that the operator has
+        // not yet protected with the reclaim policy `Retain`. Deleting the claim could then delete that volume too.
         await client.delete(CLAIMS, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
         return `persistentvolumeclaim/${name} deleted`;
       }

@@ -7,9 +7,10 @@ import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
 /**
- * Hides the finding `PeersUnreachable` (`restore` could not reach another safekeeper), so that it does not block `repair --new-disk`. The
- * command only warns about it. The finding dates from a pod's last start, and may be obsolete. Only a restart of that pod would clear it,
- * and no pod may restart while a safekeeper is down, so the command would be blocked for ever.
+ * Hides the finding `PeersUnreachable`, so that `repair --new-disk` only warns about it instead of refusing.
+ *
+ * The finding says that `restore` could not reach a peer at a pod's last start, so it may be obsolete. Only a restart of that pod clears
+ * it, but no pod may restart while a safekeeper is down. The finding would therefore block the command for ever.
  */
 export function withoutUnreachedPeers<View extends NextPodView>(view: View): View {
   const { findings, status } = view;
@@ -22,8 +23,8 @@ export function withoutUnreachedPeers<View extends NextPodView>(view: View): Vie
 }
 
 /**
- * Why the new pod might not refill its empty disk. The command `repair --new-disk` calls this function, which relies on the findings in the
- * cluster's status.
+ * Checks for `repair --new-disk` that the new pod would refill its empty disk, and returns the reason if that is doubtful. The check relies
+ * on the findings in the cluster's status.
  */
 export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): string | undefined {
   if (next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true)

@@ -51,8 +51,8 @@ export function volumePermissions(name: string, account: Required<ObjectName>, n
 }
 
 /**
- * CEL conditions that hold if no field in `part` of the object has changed, except the field `exception`. They name the allowed field
- * instead of the forbidden ones, so that they also protect fields that later Kubernetes versions add.
+ * CEL conditions that allow only one field, `exception`, to change in the object's `spec` or `metadata`. They compare all other fields
+ * without naming them, and so also cover fields that later Kubernetes versions add.
  */
 function unchanged(part: string, exception: string): string[] {
   const within = (one: string, other: string) =>

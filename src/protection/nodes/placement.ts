@@ -76,14 +76,13 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
 }
 
 /**
- * Helps a pending pod for which the scheduler may keep choosing another safekeeper's node. Returns a list of nodes to avoid, which takes
- * the place of the pod's topology spread constraint. Returns undefined if the constraint can stay.
+ * Switches a pending pod from a topology spread constraint to an explicit list of nodes to avoid. Returns undefined if the pod should keep
+ * the constraint.
  *
- * The constraint counts only existing pods. So if safekeeper 2 has lost its pod, its node looks free. The scheduler may choose that node
- * again and again, and our webhook refuses the choice each time (claim-guard.ts).
+ * The constraint counts only existing pods, so the node of a safekeeper that has lost its pod looks free. The scheduler may choose that
+ * node again and again, although our webhook refuses it each time (claim-guard.ts).
  *
- * The list is used only once a suitable node is free. Until then, the autoscaler Karpenter may have to add a node, and it adds none for a
- * pod whose affinity lists node names.
+ * The switch waits until a suitable node is free, because the autoscaler Karpenter adds no node for a pod whose affinity lists node names.
  */
 export function placeByNames(facts: DiskFacts, claim: Claim, decided: Placement): Placement | undefined {
   const hasNode = (claim.metadata.annotations?.[SELECTED_NODE] ?? claim.spec.volumeName ?? '') !== '';
@@ -112,11 +111,11 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
 }
 
 /**
- * Whether the old claim may be deleted although no node fits the new pod yet. One of the following must hold:
- * - An autoscaler can add a node. The claim has to be deleted first, because no node is added while the claim ties the pod to the old node.
- * - The old node is known to be gone, so its disk will not return.
+ * Whether the old claim may be deleted although no node fits the new pod yet. That can be allowed only in two cases:
+ * - An autoscaler can add a node. It will not do so while the old claim ties the pod to the old node.
+ * - The old node is gone for good, so its disk will not return.
  *
- * Always false if the spec accepts `MajorityOnOneNode`, because the user then prefers sharing an existing node to waiting for a new one.
+ * It is never allowed if the user has accepted the finding `MajorityOnOneNode`, and so would rather share a node than wait for a new one.
  */
 function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
   const { view, next, autoscaler } = facts;
@@ -136,9 +135,10 @@ function namesItsNode({ spec }: Pod): boolean {
 }
 
 /**
- * Chooses how to keep the new pod off the other safekeepers' nodes if an autoscaler may have to add a node. A topology spread constraint is
- * preferred, because Karpenter adds no node for a pod whose affinity lists node names. But the constraint sees only existing pods, and so
- * misses the node of a safekeeper that has no pod now. Whenever the two methods would exclude different nodes, the affinity is used.
+ * Keeps the new pod off the other safekeepers' nodes with a topology spread constraint, instead of a list of nodes to avoid. The reason is
+ * that the autoscaler Karpenter adds no node for a pod whose affinity lists node names.
+ *
+ * The list stays if the constraint would exclude different nodes. For example, the constraint overlooks a safekeeper that has no pod now.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const taken = nodesWithPeerPods(facts);
@@ -191,8 +191,8 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
     return other === id || node === undefined ? [] : { id: other, zone: zoneOfNode(node) };
   });
   const sets = memberSetsOf(view).filter((members) => members.includes(id));
-  // Whether one more safekeeper in this zone would put a majority of some timeline's members there. If the members are not known, any two
-  // safekeepers count as a majority.
+  // Whether moving this safekeeper to the zone would give that zone a majority of some timeline's members. If the members are not known,
+  // assume so if exactly one other safekeeper is in the zone.
   const tipsOver = (zone: string) => {
     const there = others.filter((each) => each.zone === zone).map((each) => each.id);
     const countIn = (members: readonly number[]) => members.filter((each) => there.includes(each)).length;

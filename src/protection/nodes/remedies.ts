@@ -18,8 +18,8 @@ import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 // Chooses what to advise when a safekeeper's node is down. `repair --new-disk` is advised only if that command would not refuse.
 
 /**
- * What is known about one safekeeper whose node is down. A field is undefined if the operator lacks the permission to read it.
- * `surroundings` (all nodes, volumes and storage classes) needs permissions that the operator gets only if `replaceVolumesAfter` is set.
+ * What is known about one safekeeper whose node is down. `disk` and `surroundings` are undefined if the operator lacks the permission to
+ * read them. It gets the permission for `surroundings` only if `replaceVolumesAfter` is set.
  */
 export interface OutageFacts {
   readonly outage: Outage;
@@ -50,8 +50,8 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, { mayGiveUp, rebooting }) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
-  // If several disks could be given up, advise giving up only one. Choose the first safekeeper whose pod would be created again after a
-  // deletion. An `OrderedReady` StatefulSet does not create a pod while a pod with a lower ordinal is down.
+  // Advise giving up at most one disk. Skip safekeepers whose pod would not be created again: an `OrderedReady` StatefulSet creates no pod
+  // while one with a lower ordinal is down.
   const first = offered.find(({ safekeeper }) =>
     podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
   );
@@ -79,8 +79,8 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
   const need = whyIndispensable(view, facts.outage.safekeeper);
   const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(withoutUnreachedPeers(view), facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
-  // Advise waiting if this safekeeper's node may just be rebooting. If giving up this disk could lose commits, also wait for other
-  // safekeepers' nodes that may be rebooting, because their disks may have those commits too.
+  // Do not advise a new disk while this safekeeper's node may just be rebooting. If a new disk could lose commits, also wait for the
+  // rebooting nodes of other safekeepers, which may bring those commits back.
   const awaited = rebooting.find((id) => need !== undefined || id === facts.outage.safekeeper);
   if (awaited !== undefined) {
     const heldBy = `the node of safekeeper ${awaited} may just be rebooting, so that node gets ${REBOOT_MS / 60_000} minutes to come back`;
@@ -92,7 +92,7 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
     : { remedy: 'GiveUpDisk', heldBy: cut(need), isPlaceUnchecked };
 }
 
-/** Why `repair --new-disk` would refuse, even with `--accept-loss`. */
+/** The reason why `repair --new-disk --accept-loss` would refuse to replace this safekeeper's disk. Undefined if no reason is known. */
 function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFacts): string | undefined {
   const id = outage.safekeeper;
   const [pod] = podsOf(view, id);
@@ -117,7 +117,7 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
   const isStuck = (id: number) => {
     const [facts, [pod]] = [all.find(({ outage }) => outage.safekeeper === id), podsOf(view, id)];
-    // If the safekeeper has just got a new disk, its new pod may still start, and end the deadlock.
+    // A safekeeper that has just got a new disk is not stuck, because its new pod may still start.
     if (Math.abs(view.nowMs - Date.parse(earlierDisk(view, id)?.decidedAt ?? '')) < SETTLING_MS) return false;
     if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
@@ -141,16 +141,16 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
 }
 
 /**
- * Whether an `OrderedReady` StatefulSet waits for this safekeeper's pod before it creates another safekeeper's pod. The operator may never
- * have seen that other safekeeper.
+ * Whether another safekeeper's pod cannot be created until this safekeeper's pod is ready, as happens in an `OrderedReady` StatefulSet.
+ * This also finds safekeepers that the operator has never seen.
  */
 function holdsBackPod(view: Evidence, id: number): boolean {
   return podsOf(view, id).some((pod) => holdsBackAnother(pod, view.pods, view.owners.get(pod)?.workload));
 }
 
 /**
- * Whether a running safekeeper has replicas that need a repair (sealed or bad ones). Together with a dead node, that is a deadlock. For
- * example, the repair of safekeeper 1 waits until safekeeper 2 is up again, but safekeeper 2 gets a new volume only after that repair.
+ * Whether the pod is ready, but has sealed or bad replicas that need a repair. If another safekeeper's node is dead at the same time, the
+ * two block each other: the repair waits for the dead safekeeper, which gets a new volume only after the repair.
  */
 function awaitsRepair(view: Evidence, pod: Pod): boolean {
   const hasSeals = restoreReport(pod)?.sealed !== undefined && (entryOf(view, pod)?.lost ?? 0) > 0;
@@ -189,8 +189,8 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 }
 
 /**
- * Whether to assume that the safekeeper is down only because its pod is restarting. The operator has to guess if it may not read Nodes
- * (state `Unknown`). It then assumes a restart, unless the scheduler reports that the pod is waiting for the node that has its volume.
+ * Guesses whether an outage is just a pod restart, for an operator that lacks the permission to read Nodes (state `Unknown`). The guess is
+ * yes, unless the scheduler reports that the pod is waiting for the node that has its volume.
  */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);

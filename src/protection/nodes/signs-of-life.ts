@@ -53,9 +53,8 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
-  // `peer_horizon_lsn` is the LSN up to which all members have the WAL. If it rises, the safekeeper in question must be acknowledging WAL.
-  // Ignore an LSN that `restore` has lowered on purpose, to test whether a compute is alive (`isProbed`): that LSN rises again even if this
-  // safekeeper is dead.
+  // A rising `peer_horizon_lsn` shows that all members are acknowledging WAL, including this safekeeper. The exception is a value that
+  // `restore` has lowered on purpose, to test whether a compute is alive. Such a value rises again even if this safekeeper is dead.
   if (
     before.some(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,

@@ -91,9 +91,8 @@ export function wasVerified(view: ClusterView, pod: Pod): boolean {
 }
 
 /**
- * Whether the pod is not ready, and no timeline depends on its safekeeper. Such a pod must not be counted when the operator computes the
- * PodDisruptionBudget's `minAvailable`. If it were counted, it would use up the one disruption that the budget allows, and so block all
- * evictions although the cluster can spare a safekeeper.
+ * Whether the pod is not ready, and no timeline depends on its safekeeper. The PodDisruptionBudget's `minAvailable` leaves such a pod out.
+ * Otherwise this unneeded pod would use up the one disruption that the budget allows, and block all evictions.
  */
 export function isUnreadySpare(view: ClusterView, pod: Pod): boolean {
   const id = idOf(view, pod);
@@ -125,8 +124,8 @@ export function isNewCluster(view: ClusterView): boolean {
 }
 
 /**
- * The groups of safekeepers that are known to keep a timeline together, such as [1, 2, 3]. Only timelines without a membership
- * configuration are considered, that is, those whose safekeepers do not store a list of members.
+ * The known member lists of the cluster's timelines, such as [1, 2, 3]. Timelines with a membership configuration are left out. If that
+ * leaves no list, and exactly three current safekeepers have had timelines, those three are taken as the members.
  */
 export function memberSetsOf(view: ClusterView): number[][] {
   const seen = (view.status.records?.groups ?? []).flatMap(({ isConfigured, members = [], membersWhenWhole = [] }) =>

@@ -61,9 +61,8 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // Suppose that safekeeper 1 is down, and safekeeper 4 now runs with the same pod name or claim. If that is new, forget the name or
-    // claim for safekeeper 1. If the status already lists it for both safekeepers, keep both entries. The name or claim is then ambiguous,
-    // so `identify` derives no id from it alone.
+    // A safekeeper that is down loses its pod name or claim when a running safekeeper takes it over. But if the status already listed the
+    // name or claim for both safekeepers, both keep it. It is then ambiguous, and not enough to identify a pod.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -99,9 +98,9 @@ function bytesOf(value: object): number {
 }
 
 /**
- * If a person has written the safekeeper's id into an annotation of its pod, this function adds the pod's name and claim to the identity. A
- * replacement pod will lack the annotation, but can then be identified by its name or claim. Nobody knows what is on the pod's disk, so the
- * safekeeper is assumed to have had timelines.
+ * Records which pod name and claim belong to a safekeeper, if a person has annotated the pod with that safekeeper's id. This lets the
+ * operator recognize a replacement pod, which will lack the annotation. The disk's contents are unknown, so the safekeeper is assumed to
+ * have had timelines.
  */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {
   const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;

@@ -79,8 +79,8 @@ export function flagValue(container: Container, flag: string): string | undefine
   if (other !== undefined) return undefined;
   const value = written?.replaceAll(/\$(?:\(\w+\)|\{\w+\}|\w+)/g, (reference) => {
     const name = reference.replaceAll(/\W/g, '');
-    // A shell script may assign another value to $NAME or ${NAME}, so the value in `env` cannot be trusted then. A script cannot affect
-    // $(NAME), because Kubernetes expands it before the script runs.
+    // Do not use the value from `env` if the container's script may overwrite the variable. That concerns only `$NAME` and `${NAME}`, which
+    // the shell expands. Kubernetes expands `$(NAME)` before the script runs.
     const isAssigned = !reference.startsWith('$(') && mayAssign(container, name);
     return (isAssigned ? undefined : container.env?.findLast((each) => each.name === name)?.value) ?? reference;
   });
@@ -186,8 +186,8 @@ export function readsRoster(pod: Pod): boolean {
 }
 
 /**
- * The volume with the roster, the file that tells `restore` its peers and timelines. The ConfigMaps with the timelines' positions (the
- * ledger) have to be mounted in the same directory.
+ * The volume with the roster, the file that tells `restore` its peers and timelines. `restore` looks for the ledger in the same directory,
+ * so the ledger's ConfigMaps have to be part of this volume too.
  */
 export function rosterVolume(pod: Pod): Volume | undefined {
   const container = findRestore(pod);

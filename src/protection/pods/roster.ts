@@ -76,8 +76,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
 }
 
 /**
- * Whether some timeline has a member that the operator has never seen. The old and new ids in `spec.replace` count as seen, because the old
- * safekeeper never runs again, and the new one is meant to start empty.
+ * Whether some timeline has a member that the operator has never seen. Safekeepers named in `spec.replace` are ignored: a replaced
+ * safekeeper never runs again, and its successor is meant to start empty.
  */
 function namesUnseenMember({ identities, spec, status }: ClusterView): boolean {
   const known = new Set([...identities.map(({ id }) => id), ...[...spec.replace].flat().map(Number)]);
@@ -102,9 +102,9 @@ export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, po
 }
 
 /**
- * Shortens the roster, the pod annotation that `restore` reads, until it fits Kubernetes' size limit. It does so by dropping timelines.
- * `restore` can still read their positions from the operator's ConfigMaps (the ledger), and a dropped repair is made at a later restart.
- * Timelines for which a person has accepted a loss of commits (`acceptedLosses`) are dropped last.
+ * Drops timelines from the roster until it fits Kubernetes' size limit for annotations. `restore` still finds their positions in the
+ * ledger. If a dropped timeline needs a repair, that repair waits for a later restart. Timelines for which a person has accepted a loss of
+ * commits are dropped last.
  */
 function fitInto({ metadata }: Pod, roster: Roster): Roster {
   const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== podMarks.roster);

@@ -83,8 +83,8 @@ function isRepelled(pod: Pod, node: Node, around: Neighbourhood): boolean {
 }
 
 /**
- * Whether a topology spread constraint keeps the pod off the node. The scheduler also counts nodes that are down, as having zero pods. For
- * example, with `maxSkew: 1` and one dead node, no healthy node may take a second pod.
+ * Whether a topology spread constraint keeps the pod off the node. Like the scheduler, this function includes dead nodes in the comparison.
+ * So with `maxSkew: 1`, one dead node without pods keeps every healthy node from taking a second pod.
  */
 function isSkewed(pod: Pod, node: Node, around: Neighbourhood): boolean {
   return (pod.spec.topologySpreadConstraints ?? []).some((constraint) => {

@@ -10,14 +10,15 @@ import type { Pod } from './pod.ts';
 // ignored it once, the local volume would tie the pod to the wrong node for good.
 
 /**
- * `repair --new-disk` notes in an annotation of the cluster that a volume is being replaced. The command exits without waiting for the
- * new pod, so that note has to expire by itself. It expires after this time, but not while the new pod is still unscheduled.
+ * How long a volume replacement by `repair --new-disk` counts as under way. It counts for longer if the new pod is still unscheduled. A
+ * time limit is needed because the command exits without waiting for the new pod, and so never records that the replacement has ended.
  */
 const ORDER_LIFETIME_MS = 10 * 60_000;
 /**
- * A topology spread constraint that allows one safekeeper pod on each node. Because `minDomains` exceeds the number of nodes, Kubernetes
- * compares each node's pod count with zero, so a second pod on a node would exceed `maxSkew`. A required anti-affinity is not used, because
- * it would also restrict where the other safekeepers' pods may go.
+ * A topology spread constraint that allows at most one safekeeper pod on each node. Normally `maxSkew` limits how many more pods a node has
+ * than the emptiest node. With the huge `minDomains`, it limits the node's pod count itself.
+ *
+ * A required anti-affinity is not used, because it would also restrict where the other safekeepers' pods may go.
  */
 const ONE_A_NODE = { topologyKey: HOSTNAME, whenUnsatisfiable: 'DoNotSchedule', maxSkew: 1, minDomains: 100_000 };
 

@@ -62,8 +62,8 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
 }
 
 /**
- * Describes the access that the pod's `restore` has to the safekeeper's remote storage. Undefined if `restore` has no access now, and would
- * have none in a new pod either.
+ * Says whether the pod's `restore` can read the safekeeper's remote storage, and why it last failed to. Undefined if `restore` has no
+ * access, and a restart of the pod would not give it any.
  */
 export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
   const [safekeeper, restore] = [findSafekeeper(pod), findRestore(pod)];
@@ -84,16 +84,13 @@ export function hasStorageAccess(pod: Pod): boolean {
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // If the safekeeper's `--remote-storage` cannot be read from the pod's spec, trust the value that `restore` has: a person has probably
-  // set it. The exception is a start script with several values for the flag. There, release 0.2.0 of the operator gave `restore` the first
-  // value, which may be the wrong one.
+  // If the pod's spec does not show the safekeeper's `--remote-storage`, trust the setting of `restore`: a person has probably made it. But
+  // distrust it if the safekeeper's start script has several values for that flag. Release 0.2.0 of the operator copied the first of them
+  // to `restore`, and that may be the wrong one.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 
-/**
- * Returns the `env`, `envFrom` and `volumeMounts` of a `restore` container, after replacing the container's settings for remote storage
- * with the settings in `access`.
- */
+/** Gives a `restore` container the remote storage settings in `access`, in place of its old ones. Returns only the changed fields. */
 export function withStorageAccess({ env = [], envFrom = [], volumeMounts = [] }: Container, access: StorageAccess) {
   const isOwn = (name = '') => name !== STORAGE_VARIABLE && !name.startsWith(INHERITED_PREFIX);
   const isFree = ({ mountPath }: VolumeMount) => volumeMounts.every((each) => each.mountPath !== mountPath);
@@ -199,15 +196,14 @@ function mountsOf(container: Container, paths: readonly string[]): VolumeMount[]
     .map(({ mountPropagation: _propagation, ...mount }) => ({ ...mount, readOnly: true }));
 }
 
-/** The first revision of the `restore` container (`CONTAINER_REVISION`) that compares remote WAL with the pageserver's last commit. */
+/** From this revision on (see `CONTAINER_REVISION`), `restore` checks that WAL from remote storage matches the pageserver's last commit. */
 const COMPARING_REVISION = 3;
 
 /**
- * Whether a rescue may restart `pod` to let `restore` fetch WAL from remote storage. That needs a recent `restore`. An old one does not
- * check that the fetched WAL continues the pageserver's WAL, and the pageserver would read it before the operator could intervene.
+ * Whether a rescue may restart `pod`, so that `restore` fetches WAL from remote storage. Old versions of `restore` must not do that. They
+ * do not check that the fetched WAL has the pageserver's history, so the pageserver could read wrong WAL before the operator intervenes.
  *
- * Both `next`, the pod that the current template describes, and `pod` itself must be known to have a recent `restore`, because a
- * StatefulSet may create the pod again from the old template.
+ * The version is checked for both `pod` and its planned replacement `next`, because a StatefulSet may still use the old pod template.
  */
 export function mayReadStorage(pod: Pod, next: Pod, pods: readonly Pod[], operatorImage: string | undefined): boolean {
   const hasReported = (each: Pod) => (restoreReport(each)?.revision ?? 0) >= COMPARING_REVISION;

@@ -22,8 +22,8 @@ export function workloadType(kind: string): ResourceType<Workload> {
 }
 
 /**
- * Whether another pod cannot be created until `pod` is ready. `slot` names the other pod, as in `pod/sk-2`. For example, sk-2 comes after
- * sk-1 if both are in the same `OrderedReady` StatefulSet.
+ * Whether the pod named by `slot`, such as `pod/sk-2`, has a higher ordinal than `pod` in the same `OrderedReady` StatefulSet. If so, it
+ * cannot be created until `pod` is ready.
  */
 export function comesAfter(slot: string | undefined, pod: Pod, workload: Workload | undefined): boolean {
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;

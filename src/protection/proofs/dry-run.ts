@@ -43,10 +43,10 @@ export function dryRunName(pod: string): string {
 }
 
 /**
- * Creates the pod in a dry run: it passes all admission policies and webhooks, but is not stored. Throws only if the signal is aborted.
+ * Tests in a dry run whether the API server would admit the pod. Nothing is stored. Throws only if the signal is aborted.
  *
- * A full ResourceQuota may refuse the dry run merely because the old pod still exists. `replaced` lists the pods that could be the old pod.
- * The refusal is ignored if the new pod would fit in place of each one of them.
+ * A ResourceQuota may refuse the dry run merely because the old pod still exists. Such a refusal is ignored if the new pod fits once the
+ * old pod is gone. The old pod could be any of those in `replaced`, so this must hold for each of them.
  */
 export async function dryRun(
   client: Client,

@@ -71,8 +71,8 @@ export function blockingPolicies(
 }
 
 /**
- * The NetworkPolicies that may keep the pods from reaching each other. With `inDoubt: 'Allowed'`, the result has only the policies that
- * certainly block a connection.
+ * The NetworkPolicies that may keep the pods from reaching each other. By default, a rule that the operator cannot evaluate is assumed not
+ * to allow the connection. Pass `'Allowed'` as `inDoubt` to get only the policies that certainly block it.
  */
 export function blockingPeers(
   policies: readonly NetworkPolicy[],
@@ -109,9 +109,11 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 }
 
 /**
- * Builds an extra NetworkPolicy that lets the operator and `restore` reach the safekeepers, for use next to the user's policy `blocking`.
- * If the extra policy were the only one for a pod, it would shut the computes out. So it selects only pods that `blocking` selects too, and
- * is deleted together with `blocking`.
+ * Builds a NetworkPolicy that lets the operator and `restore` reach the safekeepers. It supplements the user's policy `blocking`, which
+ * keeps them out.
+ *
+ * On its own, the new policy would shut the computes out. So it selects only pods that the user's policy selects too, and is deleted
+ * together with the user's policy.
  */
 export function policyBeside(
   blocking: NetworkPolicy,

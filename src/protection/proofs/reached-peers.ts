@@ -14,7 +14,10 @@ export function hasReachedPeers(view: View): boolean {
   return view.pods.some((pod) => digestOf(pod) === proven);
 }
 
-/** The digest of the containers of a pod whose `restore` has reached a peer. It is stored in `status.internal.provenPodDigest`. */
+/**
+ * Returns the value for `status.internal.provenPodDigest`, which remembers that `restore` has reached another safekeeper. The value is a
+ * digest of the containers of the pod in which that succeeded. If no current pod reports such a success, the stored value stays.
+ */
 export function digestOfProvenPod({ pods, status }: View): string | undefined {
   const pod = pods.find((each) => (restoreReport(each)?.proof?.reached ?? 0) > 0);
   return pod === undefined ? status.internal?.provenPodDigest : digestOf(pod);

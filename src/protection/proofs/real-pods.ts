@@ -46,8 +46,10 @@ export function overruleByRealPods(
 }
 
 /**
- * The error message of a refused dry run, without the pod's name, if the refusal might not apply to real pods. An unreachable webhook and a
- * full quota do affect real pods, so the result is undefined for them, as it is for a dry run that was not refused.
+ * The error message of a refused dry run, without the pod's name. Undefined if the dry run was not refused.
+ *
+ * Callers look for refusals that may affect only dry runs. So the result is also undefined if the cause is an unreachable webhook or a full
+ * quota, which affect real pods too.
  */
 function refusalOf({ admission, next }: Rehearsal): string | undefined {
   if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;

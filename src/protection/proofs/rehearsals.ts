@@ -113,8 +113,8 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
 }
 
 /**
- * The existing pods that the new pod `next` could replace, and whose share of a ResourceQuota it could therefore use. Empty while a
- * safekeeper's pod is missing: `next` would then be an additional pod, and must fit into the quota on top of all existing pods.
+ * The existing pods that the new pod `next` could replace. Replacing one frees its share of a ResourceQuota. The list is empty while a
+ * safekeeper's pod is missing, because the new pod then comes on top of all existing pods.
  */
 export function replacedBy(view: ClusterView, next: Pod): Pod[] {
   return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];

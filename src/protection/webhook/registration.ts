@@ -105,9 +105,8 @@ export async function register(
 }
 
 /**
- * Sets the Kubernetes owner of the webhook's configuration, unless another program has already set one. That program expects the
- * configuration to be deleted with its owner. A second owner would prevent this, because Kubernetes deletes an object only when all its
- * owners are gone.
+ * Gives the webhook's configuration an owner reference, unless another program has already given it one. Kubernetes deletes an object only
+ * when all its owners are gone, so a second owner would break that program's cleanup.
  */
 function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | undefined): Configuration['metadata'] {
   const isFree = metadata.ownerReferences?.every(({ kind, uid }) => kind === owner?.kind && uid !== owner.uid) ?? true;
