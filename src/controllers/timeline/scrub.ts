@@ -50,9 +50,9 @@ export async function scrub(
 }
 
 /**
- * Checks whether a replica that was marked as damaged is still damaged, although none of its WAL files is missing now. The bad segment may
- * have been uploaded in the meantime, and all members then read the bad bytes from remote storage. Returns undefined if the check gets no
- * response.
+ * Checks again a replica that was marked as damaged, and now has all its WAL files. Having them is no proof of health: the safekeeper may
+ * have uploaded the bad segment meanwhile, so that all members now read the bad bytes from remote storage. Returns undefined if the check
+ * gets no response.
  */
 export async function recheckDamage(
   context: ReconcileContext,

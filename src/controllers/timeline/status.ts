@@ -164,9 +164,10 @@ export function arePositionsOutdated(
 }
 
 /**
- * Whether the status has changed enough to be written. Changes of LSNs, times and wording alone are not enough. `isTransientProgress` says
- * that the timeline is in a stage that will soon pass, such as a short wait in the queue. Changes of `state`, and of the reason of the
- * condition `Reconciling`, are then ignored too.
+ * Whether the status has changed enough to be written. Changes of LSNs, times and wording alone are not enough.
+ *
+ * The caller sets `isTransientProgress` during a stage that will soon pass, such as a short wait in the queue. Then a new `state`, or a new
+ * reason in the condition `Reconciling`, causes no write either.
  */
 export function needsStatusUpdate(
   before: SafekeeperTimelineStatus,
@@ -181,9 +182,9 @@ export function needsStatusUpdate(
 }
 
 /**
- * Whether a status write can be skipped while a rescue restarts the pod of safekeeper `restarting`. The stored status already announces
- * that restart, so it need not also show the safekeeper going down, which would cost a write for each of its timelines. The write is
- * skipped only if `status.rescue` and the states of the other replicas are unchanged.
+ * Whether to skip a status write because a rescue is restarting the pod of safekeeper `restarting`. The stored status already announces the
+ * restart, and also reporting the safekeeper as down would cost one write for each of its timelines. The write is not skipped if
+ * `status.rescue` or the state of another replica has changed.
  */
 export function awaitsAnnouncedRestart(
   before: SafekeeperTimelineStatus,

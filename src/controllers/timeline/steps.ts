@@ -57,8 +57,8 @@ export interface Observed extends ReconcileContext {
   /** See {@link PlanInput.ingested}. */
   readonly ingested: Ingested | undefined;
   /**
-   * The storage controller's answers about whether the timeline still belongs on a member. It is asked if a pod's restart has not repaired
-   * that member's replica.
+   * For each member, what the storage controller says about this timeline, for example that it was deleted. The controller is asked only
+   * about members whose replica is still bad after a restart of their pod.
    */
   readonly ownership?: ReadonlyMap<SafekeeperId, OwnershipEvidence> | undefined;
 }
@@ -94,10 +94,7 @@ export interface Rescuing {
   readonly restarting?: SafekeeperId | undefined;
   /** The seed (a new replica without WAL) that the safekeeper gets at its next restart. */
   readonly seed?: Seed | undefined;
-  /**
-   * The members on which the rescue may create a seed. A seed is created when a member's pod restarts, and these pods can be restarted in
-   * any order.
-   */
+  /** The members that still need a seed, which each gets when its pod restarts. Set only if the order of these restarts does not matter. */
   readonly seedsOn?: readonly SafekeeperId[] | undefined;
   /** Set if the rescue gives the timeline a new baseline. The remembered positions of the replicas are then dropped. */
   readonly baseline?: Baseline | undefined;
@@ -138,9 +135,7 @@ export interface Judged extends Acted {
   readonly previous: TimelineVerdict | undefined;
   /** Whether the timeline no longer exists, so that the operator may forget it. */
   readonly isGone: boolean;
-  /**
-   * For how many ms the timeline has been waiting for the same reason (`held`). If the timeline is gone, for how many ms it has been gone.
-   */
+  /** How long the timeline has been waiting for its current reason (`held`), or, if it no longer exists, how long it has been gone. */
   readonly waitedMs: number;
 }
 

@@ -58,9 +58,9 @@ export class UnmanagedObjects {
   }
 
   /**
-   * Whether the SafekeeperTimeline needs no reconcile yet, because the first scan of its cluster will enqueue the object anyway. Waiting
-   * for the scan saves one reconcile for each object when the operator starts. If the scan takes long, the objects are enqueued before the
-   * scan ends, so that their statuses can report the wait.
+   * Whether the object's reconcile can wait for the first scan of its cluster, which enqueues the object anyway. That saves one reconcile
+   * per object when the operator starts. This method also starts a timer: if the scan takes too long, the cluster's objects are enqueued
+   * without it, so that their statuses can report the delay.
    */
   isHandledByScan(object: SafekeeperTimeline): boolean {
     const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;

@@ -114,9 +114,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether the manifests that `check` prints would fix the finding. For `Undetermined`, `ForeignBudget` and `BudgetRefused`, that depends
-  // on the cause. So look at the finding's advice (`fix`): does it say to apply the manifests? In a status that an earlier release has
-  // written, only this text gives the answer.
+  // Whether the manifests that `check` prints would fix the finding. For the three reasons listed below, that depends on the cause, so
+  // search the finding's advice for the instruction to apply the manifests. If an earlier release wrote the status, no other field gives
+  // the answer.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&

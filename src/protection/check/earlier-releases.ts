@@ -17,9 +17,8 @@ const NO_PULL = /^None of .* has pulled the image/;
 const NO_START = /^No start has shown yet/;
 
 /**
- * Whether the finding only says that a test, such as a dry run, has not been made yet. A SafekeeperCluster that was set up with an earlier
- * release can get such findings when the operator is upgraded. These findings do not make `check` fail, so that a script which passed
- * before the upgrade still passes.
+ * Whether the finding only says that something has not been tested yet, for example in a dry run. Upgrading the operator can cause such
+ * findings in an existing cluster. They do not make `check` fail, so that the upgrade does not break scripts that run `check`.
  */
 export function awaitsProof({ reason, message, fix }: StoredFinding, pods: readonly Pod[]): boolean {
   if (reason !== 'Undetermined') return false;

@@ -23,8 +23,8 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'Remove';
   const { selector } = spec.source.pods;
   const good = pods.filter((pod) => !isTerminating(pod) && (isVerified(view, pod) || wasVerified(view, pod)));
-  // If the operator cannot scan the safekeepers, keep the PodDisruptionBudget as it is, just as if the operator were down. This requires
-  // that each safekeeper that timelines depend on still has a pod that was seen with all its replicas.
+  // If the operator cannot scan the safekeepers, leave the PodDisruptionBudget unchanged, as if the operator were down. But do so only
+  // while every needed safekeeper still has a pod that was seen with all its replicas.
   if (status.maintenance === undefined && neededIds(view).every((id) => good.some((pod) => idOf(view, pod) === id)))
     return 'Keep';
   const heldBy = objectionToAny(view);
@@ -32,9 +32,9 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (!mayLabel && !good.every((pod) => wasVerified(view, pod)))
     return { heldBy, spec: { minAvailable: Math.max(1, good.length, pods.filter(isReady).length) - 1, selector } };
   const matchLabels = { ...selector.matchLabels, [podMarks.verified]: name };
-  // Leave a pod out of `minAvailable` if it is not ready and no timeline depends on it. This is safe only if the caller also removes the
-  // pod's label `verified` (`mayLabel`), because the budget selects pods by that label. If the pod kept the label and became ready again,
-  // the budget would have one healthy pod more than planned, and would allow two evictions instead of one.
+  // Do not count a pod that is not ready and that no timeline depends on. That is safe only if the caller also removes the pod's label
+  // `verified` (`mayLabel`). With the label, the pod would still be in the budget, and once it became ready, the budget would allow two
+  // evictions instead of one.
   const counted = mayLabel ? good.filter((pod) => !isUnreadySpare(view, pod)) : good;
   return { heldBy, spec: { minAvailable: Math.max(1, counted.length) - 1, selector: { ...selector, matchLabels } } };
 }

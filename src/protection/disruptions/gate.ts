@@ -77,8 +77,8 @@ type Rule = { readonly except: readonly Purpose[] } & (
 );
 
 /**
- * The pod removals that somebody else has ordered: a person, a node drain, or the code that replaces a volume (new-disk-plan.ts). They skip
- * the rules that merely choose a good moment for one of the operator's automatic restarts.
+ * The kinds of pod removal that are ordered by a person, by a node drain, or by the replacement of a volume (new-disk-plan.ts). They are
+ * exempt from the rules that only choose a good moment for an automatic restart.
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /**
@@ -89,9 +89,9 @@ const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** The removals that are allowed even if the new pod will have no `restore` container. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /**
- * The pod removals that go ahead even if it is uncertain whether the new pod will work. Only two kinds are not in this list. A restart that
- * adds `restore` (`Adopt`) can be postponed without harm. A restart of all pods (`RestartAll`) is too risky, because it leaves no
- * safekeeper running.
+ * The kinds of pod removal that are allowed even if it is uncertain whether the new pod will work. Two kinds need certainty:
+ * - `Adopt`, a restart that adds `restore`, because it can be postponed without harm.
+ * - `RestartAll`, because it leaves no safekeeper running.
  */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */

@@ -75,8 +75,9 @@ export function mayHaveAllTimelines({ status, identities }: ClusterView, id: num
 }
 
 /**
- * Whether the status shows that the safekeeper has ever responded. If it never has, its disk may hold timelines that the operator does not
- * know. The field `hadTimelines` would be no proof of a response, because it is also set when a person writes the safekeeper's id into a
+ * Whether the safekeeper has ever responded to the operator. If not, its disk may hold timelines that the operator does not know.
+ *
+ * Do not use the status field `hadTimelines` for this. It can be set without any response, when a person writes the safekeeper's id into a
  * pod annotation.
  */
 export function wasEverRead({ status, identities }: ClusterView, id: number): boolean {

@@ -28,7 +28,7 @@ export interface NextPodView extends ClusterView {
   readonly findings?: readonly Doubt[];
 }
 
-/** The reasons of the findings that mean that a replacement pod might not start, or might not refill its disk. */
+/** A finding with one of these `reason` values says that a replacement pod might not start, or might not refill its disk. */
 export const OF_NEXT_PODS = [
   'WebhookUnavailable',
   'PodRefused',
@@ -48,8 +48,8 @@ export const INJECT_RESTORE: Advice = {
 export const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
 /**
- * The first finding that means that a new pod might not start, or might not refill its disk. `more` names further reasons of findings to
- * look for, besides those in `OF_NEXT_PODS`.
+ * Returns the first finding that says that a new pod might not start, or might not refill its disk. It looks for the `reason` values in
+ * `OF_NEXT_PODS` and in `more`.
  */
 export function doubtAboutNextPod(view: NextPodView, ...more: string[]): Doubt | undefined {
   return findingOf(view, ...OF_NEXT_PODS, ...more);
@@ -79,9 +79,8 @@ export function whyNoRestore(view: NextPodView, pod: Pod): { message: string; ad
 }
 
 /**
- * Delays a pod's restart until the operator has attempted a dry run of creating the new pod. The attempt need not succeed. If it had to,
- * all restarts would stop when the operator lacks the permission for dry runs, for example after somebody upgraded the operator's image but
- * not its RBAC rules.
+ * Delays a pod's restart until the operator has tried to create the new pod in a dry run. A failed dry run counts too. Otherwise a missing
+ * permission for dry runs would block all restarts, for example after somebody has upgraded the operator's image but not its RBAC rules.
  */
 export function whyUntried(view: NextPodView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

@@ -18,8 +18,8 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /**
- * A safekeeper that a person has declared gone for good (`rescue --gone`) may come back after all, and then need a restart for a repair.
- * The repair waits this long for such a safekeeper to respond again, counted from the decision to restart it.
+ * How long a repair waits for a restarted safekeeper to respond, if a person had declared that safekeeper gone for good (`rescue --gone`).
+ * Such a safekeeper can need a repair because it has come back after all. The time counts from the decision to restart it.
  */
 const GONE_AGAIN_MS = 2 * 60_000;
 /**
@@ -29,21 +29,20 @@ const GONE_AGAIN_MS = 2 * 60_000;
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
 /**
- * The operator normally pauses between two restarts of the same safekeeper. A rescue may make this many restarts without a pause, because
- * it needs that many to pass WAL from remote storage to the pageserver.
+ * How many times a rescue may restart the same safekeeper without the usual pause between restarts. A rescue needs this many restarts to
+ * get WAL from remote storage into the pageserver.
  */
 const RESCUE_RESTARTS = 4;
 export const RESCUING = 'Rescuing';
 export const CRASHING = 'Crashing';
 /**
- * The causes of a repair for which no file is known to be bad. The operator only guesses that a restart will help, and does not repeat a
- * restart that has not helped.
+ * The causes of a repair in which the operator only guesses that a restart will help, because no file is known to be bad. If the restart
+ * does not help, the operator does not repeat it.
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * How many useless restarts the operator tries for a safekeeper that crashes or has a stuck replica. Below this number, the operator delays
- * a restart only if it is for the same timelines as the last one. From this number on, it delays every restart for the same cause,
- * whichever timelines are affected.
+ * A limit on restarts that do not help a safekeeper that crashes or has a stuck replica. Normally the operator holds back a further restart
+ * only if the same timelines are affected again. After this many restarts, it does so whichever timelines are affected.
  */
 const GUESSES_MAX = 2;
 
@@ -78,8 +77,8 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
     const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
     const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
     if (!isBack && !crashesAgain && isAwaited(view, last)) return result(last);
-    // If other safekeepers are down, `restore` could not copy from them, so this attempt does not show whether the repair can work. End the
-    // attempt, and allow the next one without the usual delay.
+    // If another safekeeper is down, end this attempt without the usual delay before the next one. `restore` had no chance to copy from
+    // that safekeeper, so the attempt does not show whether the repair can work.
     if (absentIds(view, safekeeper).length > 0) return result(ended);
     const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
     const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
@@ -158,8 +157,8 @@ function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRep
     return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
   }
   if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;
-  // The last restart did not help (`Unchanged`). Keep delaying the next restart, even though the pod looks healthy now. For example, a
-  // compute that could not reach this safekeeper may merely be suspended, and fail again when it resumes.
+  // The pod looks healthy now, but its last restart did not help, so keep delaying the next one. The problem may only be hidden: for
+  // example, the compute that could not reach this safekeeper may be suspended, and will fail again when it resumes.
   if (result === 'Unchanged') return { ...backoff, until: until ?? formatTimestamp(nowMs + PAUSE_MAX_MS) };
   return { ...backoff, result: result ?? 'Succeeded' };
 }

@@ -14,8 +14,8 @@ export type RolloutState =
   /** The pod is being removed because its workload was scaled down, or the pod has no StatefulSet or Deployment. */
   | 'Released'
   /**
-   * In a rollout, the pod's Deployment would start a second pod while the old pod still runs. That happens even with `maxSurge: 0`, as long
-   * as our admission policy refuses the deletion of the old pod.
+   * The pod's Deployment could start the new pod while the old one still runs. `maxSurge: 0` would not prevent that if our admission policy
+   * refused the old pod's deletion, so the operator does not guard this rollout.
    */
   | 'Surging'
   /**

@@ -225,8 +225,8 @@ function checkWalLength(evidence: Evidence): Finding[] {
   const proofs = pods.flatMap((pod) => restoreReport(pod)?.proof ?? []);
   const problem = proofs.find(({ streamProblem }) => streamProblem !== undefined)?.streamProblem;
   const hasRestore = pods.every((pod) => findRestore(pod) !== undefined);
-  // Report nothing if `restore` can stream the WAL from another safekeeper, because the limit on the number of segments does not apply to
-  // streaming.
+  // A pull fails if the timeline has too many WAL segments, but streaming the WAL has no such limit. So report nothing if `restore` is
+  // known to be able to stream from another safekeeper.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
   const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks. A copy to another safekeeper has to include them, and fails if there are more than ${limits.snapshotSegmentCountMax}.`;
   const lead = 'Give the safekeepers --remote-storage, or';

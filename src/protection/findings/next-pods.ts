@@ -236,8 +236,8 @@ function checkUnreadReferences({ rehearsals = [] }: Evidence): Finding[] {
 }
 
 /**
- * Reports why the operator leaves `restore` out of new pods. The reason is taken from the cluster's status, because the pod in which
- * `restore` failed no longer exists.
+ * Reports that the operator has stopped adding `restore` to new pods, because the container kept a pod from starting. That pod no longer
+ * exists, so the cause is taken from the cluster's status.
  */
 function checkTakenBack(evidence: Evidence): Finding[] {
   const { reason, message } = evidence.withheld ?? {};

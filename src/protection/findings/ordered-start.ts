@@ -7,12 +7,11 @@ import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
 /**
  * Reports `restore` containers from before release 0.2.0 that could deadlock an OrderedReady StatefulSet. On an empty disk, such a
- * `restore` in sk-0 waits for sk-1, but the StatefulSet creates sk-1 only after sk-0 is ready. Newer releases avoid this, because they read
- * the operator's hint `startsLater`.
+ * `restore` in sk-0 waits for sk-1, but the StatefulSet creates sk-1 only after sk-0 is ready. Newer releases avoid this, because the
+ * operator tells them which peers start later (`startsLater`).
  *
- * The operator could end the wait by telling the old `restore` that sk-1 has no timelines. That would be safe with release 0.1.1. But
- * release 0.1.0 would start the safekeeper on the empty disk without seals, the placeholders that keep computes from creating empty
- * replicas. The operator cannot tell these two releases apart.
+ * The operator must not end the wait by claiming that sk-1 has no timelines. Release 0.1.0 would then start the safekeeper without sealing
+ * its lost replicas, so computes could create them empty. Release 0.1.1 would be safe, but the operator cannot tell it from 0.1.0.
  */
 export function checkOrderedStart({ pods, owners, identities }: Evidence): Finding[] {
   const wouldWait = (pod: Pod) => {

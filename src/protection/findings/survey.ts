@@ -6,7 +6,7 @@ import { walPageMagic } from '../../safekeeper/wal/wal-page.ts';
 /** The facts about one running safekeeper that decide whether lost replicas could be restored. */
 export interface Survey {
   readonly dataDirectory?: string | undefined;
-  /** Whether the safekeeper lacks the API that Neon added in July 2025. */
+  /** Whether the safekeeper's Neon build is from before July 2025. Such a build is recognized by not reporting its free disk space. */
   readonly isOld?: boolean;
   readonly timelines?: {
     readonly count: number;
@@ -14,8 +14,8 @@ export interface Survey {
     /** The timeline for which a copy would have to transfer the most WAL segments. */
     readonly longest: { readonly name: string; readonly segments: number };
     /**
-     * The first timeline that uses a Postgres version whose WAL `restore` cannot read, and that has no membership generations. A lost
-     * replica of this timeline could not be restored, because without generations only `restore` can do that.
+     * The first timeline whose lost replicas could not be restored because of its Postgres version. The timeline has no membership
+     * generations, so it depends on `restore`, and `restore` cannot read the WAL of that version.
      */
     readonly unreadable?: { readonly name: string; readonly pgVersion: number } | undefined;
   };

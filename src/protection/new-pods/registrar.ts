@@ -60,9 +60,9 @@ export class Registrar {
   }
 
   /**
-   * The Kubernetes owner for the cluster's PodDisruptionBudget: the MutatingWebhookConfiguration, or else the operator's namespace. With
-   * either owner, Kubernetes deletes the budget when the operator is uninstalled. The owner is cached, and read again whenever the budget
-   * disappears or appears, because a vanished budget may mean that its owner was deleted.
+   * The object to set as owner of the cluster's PodDisruptionBudget, so that Kubernetes deletes the budget when the operator is
+   * uninstalled. It is the MutatingWebhookConfiguration, or else the operator's namespace. The result is cached. It is read again when the
+   * budget appears or disappears, because the budget may have been deleted along with its owner.
    */
   async ownerFor({ signal }: Round, { budgets, mayChange, registration }: Evidence) {
     const { client, webhook } = this.options;
@@ -108,8 +108,8 @@ export class Registrar {
       const version = await this.recent.version.get(undefined, POLICY_RECHECK_MS, find);
       if (version === undefined) return;
       const wanted = injects ? planStandingInjections(evidence) : new Map<number, string>();
-      // Check the stored MutatingAdmissionPolicy again whenever a dry run shows that the policy has begun or stopped adding `restore`. That
-      // is how the operator notices that somebody has deleted the policy.
+      // The policy is checked again whenever `input` changes. So include whether the policy added `restore` in each dry run of a pod: if
+      // somebody deletes the policy, that result changes, and the operator creates the policy again.
       const input = [version, [...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
       await this.recent.policy.get(input, POLICY_RECHECK_MS, () =>
         updatePolicy(client, webhook, version, evidence, wanted, signal),

@@ -98,26 +98,24 @@ export function lastCommitOf(
 }
 
 /**
- * The history of the timeline (its baseline) that the rescue will keep. If the replicas have two conflicting histories, a new plan chooses
- * one of them. If the conflict appears only while a rescue is under way, nothing is chosen, because the person who approved that rescue did
- * not know of the second history.
+ * Returns the baseline of the history that the rescue will keep. If the replicas have two conflicting histories, this function chooses one,
+ * but only while the rescue is being planned. A running rescue must not choose, because the person who approved it did not know of the
+ * second history.
  */
 function historyFor({ rescue, record }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
   const logs = planned.replicas.flatMap(({ status }) => status ?? []);
   const chooses = !isUnderWay(rescue) && pageserver.kind === 'Position';
   const chosen = chooses ? proposeHistory(planned.baseline, logs, pageserver) : planned.baseline;
-  // Copy `shardsAgreeLsn` from the stored baseline. It is the LSN up to which all shards have read the same WAL, and that does not depend
-  // on which history the plan chooses.
+  // The stored baseline knows up to which LSN all shards have the same WAL. Carry that LSN over, because it holds for either history.
   return chosen === undefined ? undefined : withAgreedShards(record.positions.baseline, chosen);
 }
 
 /**
- * The term of a compute that may have started on outdated replicas, and so may have written WAL over lost commits. The rescue distrusts
- * such a compute. There are two cases:
- * - Two histories conflict. The result is the highest term in either, but is undefined until the pageserver's position is known, because
- *   only the pageserver can show which history to keep.
- * - The last rescue has refused to let a running compute continue on the new replicas. The result is that compute's term, until another
- *   compute has committed on the new replicas.
+ * The term of a compute that the rescue distrusts, because the compute may have started on outdated replicas and overwritten commits.
+ * - If two histories conflict, this is the highest term in either of them. It is undefined until the pageserver's position is known,
+ *   because only the pageserver can show which history to keep.
+ * - If the last rescue has rejected a running compute, this is that compute's term. It is undefined again once another compute has
+ *   committed on the rescued timeline.
  */
 function doubtedTermOf({ rescue }: Observed, { baseline }: Decision['planned'], pageserver: RescueInput['pageserver']) {
   if (baseline?.conflict !== undefined) return pageserver.kind === 'Position' ? baseline.term : undefined;
@@ -145,8 +143,8 @@ export async function isDeletedAtPageserver({ cluster, timeline }: Observed, sig
 }
 
 /**
- * Whether the timeline was idle just before its replicas were lost. The operator determines that when it notices the loss. If the stored
- * plan says that the timeline was idle, the result stays true unless WAL is found beyond that plan's `committedLsn`.
+ * Whether the timeline was idle just before its replicas were lost. Once a rescue plan in the status says so, later reconciles keep that
+ * answer, unless they find WAL beyond the last commit that the plan knew of.
  */
 export function judgeRest(
   { status, record, cluster, clock }: Observed,
@@ -165,9 +163,9 @@ export function judgeRest(
 }
 
 /**
- * Whether the rescue may have to send Neon's exclusion request, which removes a safekeeper's replica and keeps computes from creating it
- * again. If the pods have `restore`, the request is needed only for a member that has neither a replica nor a seal (the placeholder that
- * `restore` leaves).
+ * Whether the rescue may need an exclusion: Neon's request that removes a replica from a safekeeper, and keeps computes from creating it
+ * again. Without `restore` in the pods, the answer is always yes. With `restore`, it is yes only if some member has neither a replica nor a
+ * sealed placeholder.
  */
 function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[]): boolean {
   const answers = managed.map((id) => observation.get(id)?.answer);
@@ -175,11 +173,11 @@ function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[])
 }
 
 /**
- * The members whose init container `restore` can search remote storage for partial segments (uploads of unfinished WAL files).
+ * The members whose `restore` container can search remote storage for partial segments (uploads of unfinished WAL files).
  *
- * If any member runs an old Neon (`hasLastingTombstones`), the result is empty, so that there is no search. Before a search, the rescue may
- * have to block the timeline on a member with Neon's exclusion request, so that no compute creates an empty replica there. On an old Neon,
- * that block lasts until the safekeeper restarts, and would keep out the rescue's own new replica too.
+ * Empty if any member runs an old Neon, on which a tombstone lasts until the safekeeper restarts. Before a search, the rescue may have to
+ * leave a tombstone, so that no compute creates an empty replica meanwhile. A lasting tombstone would then block the rescue's own new
+ * replica too.
  */
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
   const readers = new Map<SafekeeperId, StorageReader>();

@@ -11,8 +11,8 @@ import type { Judged, ReconcileContext } from '../steps.ts';
 // The last resort for a timeline that cannot be rescued: a new branch from the data that the pageserver has.
 
 /**
- * The advice to continue in a new branch. Undefined unless the timeline's rescue is stalled, and has lasted so long that a person may give
- * it up.
+ * Returns the advice to give up the timeline and continue in a new branch. That advice is given only for a rescue that is stalled and has
+ * already lasted too long. Otherwise the result is undefined.
  */
 export function findLastResort(context: ReconcileContext, { verdict, rescuing }: Judged): LastResort | undefined {
   const { cluster, timeline, rescue, paused, clock } = context;

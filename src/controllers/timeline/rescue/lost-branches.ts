@@ -57,8 +57,10 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
 
 /**
  * Whether the rescue plan in the status was made while the timeline had two conflicting histories. Such a plan lists the branches of both
- * histories as lost, although some may be intact. The conflict is looked up both in memory (`before`) and in the status, because after a
- * conflict has ended, the status keeps the old plan until the next successful write.
+ * histories as lost, although some may be intact.
+ *
+ * The baseline in memory (`before`) is not enough to tell. A conflict may have ended there while the status, which has not been written
+ * since, still has the conflict and its plan.
  */
 function isFromConflict({ status }: Observed, before: Baseline | undefined): boolean {
   return (before?.conflict ?? status.baseline?.conflict) !== undefined;
@@ -101,8 +103,8 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * Remembers a branch point as proof of how far the timeline's WAL once reached (`baseline.owedLsn`). This is done if a member is
- * unreachable or has lost its replica, and uses the highest branch point beyond the pageserver's position.
+ * Stores the highest branch point beyond the pageserver's position in the baseline (`owedLsn`), as proof that the WAL once reached that
+ * far. It does so only while a member is unreachable or has lost its replica.
  *
  * Say that a branch begins at 0/400, and the remaining replicas end at 0/300. They could elect a compute that writes different WAL from
  * 0/300 on. Only the stored 0/400 would then show that WAL was lost. Nothing is stored during a rescue, whose plan lists the branches.
@@ -120,8 +122,8 @@ export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: 
 }
 
 /**
- * Whether all replicas seem intact, but end before one of the timeline's branch points, which shows that they have lost WAL. If so, this
- * also stores that branch point in the baseline, so that the next reconcile sees the loss.
+ * Detects lost WAL in a timeline that looks healthy: a branch begins at an LSN that no replica reaches. In that case it returns true, and
+ * stores the branch point in the baseline, so that the next reconcile sees the loss.
  */
 export function learnMissingBranchPoint(observed: Observed, { planned }: Acted): boolean {
   const { record } = observed;
@@ -138,16 +140,16 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
 }
 
 /**
- * Finds the *cut*: the LSN after which the timeline's earlier WAL is gone, because this reconcile has given it up or has found it
- * overwritten. Undefined if no WAL is gone.
+ * Checks whether this reconcile has given up some of the timeline's WAL, or has found it overwritten. Returns the LSN after which the old
+ * WAL is gone (the *cut*), or undefined if no WAL is gone.
  */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // The result is used to find the branches that begin in the lost WAL, and only a pageserver can list branches. So return nothing if
-  // `spec.pageservers` is not set. Keeping the LSN until the field is set would do harm: branches created in the meantime from the new WAL
-  // are intact, but would be suspected of beginning in the lost WAL.
+  // Without `spec.pageservers`, report no loss. The LSN only serves to find the branches that begin in the lost WAL, and only a pageserver
+  // can list branches. Saving the LSN until a pageserver is configured would do harm: intact branches that were created in the meantime
+  // would be put in doubt.
   if (observed.cluster.pageservers === undefined) return undefined;
-  // When a conflict between two histories ends, count the WAL as given up from the LSN where they diverge. The pageserver may have switched
-  // from one history to the other at each crash, so a branch that begins after that LSN may belong to either.
+  // If a conflict between two histories has just ended, treat all WAL after the point where they diverge as gone. A branch that begins
+  // after that point may belong to either history, because the pageserver can switch histories whenever it crashes.
   if (before?.conflict !== undefined)
     return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
   return (
@@ -159,10 +161,11 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 }
 
 /**
- * The LSN from which a compute that started on outdated disks may have overwritten commits unnoticed. Say that the WAL is known to be
- * committed up to 0/400 (`owedLsn`), for example because a branch begins there, and a new term begins at 0/300. The result is then 0/300,
- * but only if the pageserver has restarted since the operator last read the timeline. Without a restart, the pageserver would not accept
- * other WAL in place of those commits.
+ * The LSN from which a newly elected compute may have overwritten commits without the operator seeing it. For example, if the WAL is known
+ * to be committed up to 0/400, and a new term begins at 0/300, the result is 0/300.
+ *
+ * Undefined if the pageserver has kept running since the operator last read the timeline. Only a restarted pageserver would accept other
+ * WAL in place of those commits.
  */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,
@@ -174,9 +177,9 @@ function possibleCut(
 }
 
 /**
- * Detects a loss of WAL from before the operator first saw the timeline. Say that the replicas have always been seen to begin at 0/400, and
- * now an old disk returns with a replica that begins at 0/100. A compute or a rescue must then have created the timeline again at 0/400,
- * and that LSN is returned.
+ * Detects that WAL was lost before the operator first saw the timeline. For example, the replicas that the operator knows begin at 0/400,
+ * but an old disk returns with a replica that begins at 0/100. So a compute or a rescue once created the timeline again at 0/400, and the
+ * result is 0/400.
  */
 function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
   if (baseline?.replacedBytes === undefined || (before?.replacedBytes ?? before?.decidedLsn) !== undefined)
@@ -186,8 +189,8 @@ function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: B
 }
 
 /**
- * The LSN after which WAL is given up by a person's decision: a rescue or `force-donor`. Undefined if no WAL is given up, or if the
- * rescue's plan already lists the branches that begin after that LSN.
+ * The LSN after which a person has given up the timeline's WAL, by a rescue or with `force-donor`. The caller needs it to find the branches
+ * that begin in the lost WAL. So it is undefined if the rescue's plan already lists those branches, or if no WAL is given up.
  */
 function cutByPerson(
   { rescue, record }: Observed,
@@ -209,7 +212,7 @@ function cutByPerson(
   return isOther || entry.pageserverLsn === undefined ? soundEnd(before, survivor) : undefined;
 }
 
-/** The LSN from which a compute has replaced the timeline's WAL with different WAL, without a rescue or another decision by a person. */
+/** The LSN from which a compute has overwritten the timeline's WAL. Losses that a person has decided on are left to `cutByPerson`. */
 function cutByNeon(
   { rescue, status, ingested }: Observed,
   { planned, rescuing }: Acted,
@@ -223,9 +226,9 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // Example: the histories diverge at 0/300, and the pageserver was at 0/400 when the rescue was planned. If the pageserver is still at
-    // 0/400, and the new history's term is no higher than the old history's, assume that the pageserver has read none of the new history.
-    // The pageserver then still has the original WAL up to 0/400. Only the WAL after 0/400 is gone, so return 0/400 and not 0/300.
+    // If the pageserver has read none of the new history, it still has the original WAL up to its position. Only the WAL after that
+    // position is then gone, even if the histories diverge earlier. Assume this if the pageserver has not moved since the rescue was
+    // planned, and the new history has neither a higher term nor a later start than the old one.
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -236,9 +239,9 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // A rescue is planned but has not begun, and its plan lists branches whose branch point is lost. If a new compute was elected meanwhile,
-  // count the old WAL as gone from where that compute's first term begins. Do so even if its WAL matches all commits that the operator has
-  // seen: the compute may have overwritten later WAL, in which one of those branches begins.
+  // If a new compute was elected while the rescue was only planned, treat the old WAL as gone from the start of that compute's first term.
+  // Do so even if the compute's WAL matches every commit that the operator has seen. The branches that the plan lists as lost may begin in
+  // later WAL, which the operator never saw and the compute may have overwritten.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
@@ -250,9 +253,10 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 }
 
 /**
- * Stores the result of a finished rescue in the timeline's `BranchFacts`: which of its branches begin in lost WAL, and which may. If this
- * timeline itself begins in WAL that its ancestor has lost, the function stores that fact instead. The ancestor's `BranchFacts` are not
- * enough for that, because Neon can detach a branch from its ancestor.
+ * Adds to `BranchFacts` which branches a finished rescue has left lost or in doubt.
+ *
+ * If this timeline is itself a lost branch, only that is added. Its ancestor's `BranchFacts` say so too, but that is not enough, because
+ * Neon can detach a branch from its ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
@@ -294,12 +298,11 @@ function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, 
 }
 
 /**
- * The timeline's old WAL after `cutLsn` was given up, and new WAL may have been written at the same LSNs. This function decides, for each
- * branch that begins after `cutLsn`, whether the branch was created from the old WAL.
- * - Lost: the branch existed before new WAL reached its branch point. That includes `planned`, which the rescue's plan lists as lost.
- * - In doubt: any other branch in the first list of branches that the pageserver returns after the loss. It may come from the old or the
- *   new WAL, so a person has to decide.
- * - Intact: a branch that is not in that first list, and so was created from the new WAL.
+ * Classifies the branches that begin after `cutLsn`, where the timeline's old WAL was given up. New WAL may have been written at the same
+ * LSNs, so a branch may come from the old or from the new WAL.
+ * - A branch is lost if it existed before the new WAL reached its branch point, or if the rescue's plan lists it as lost (`planned`).
+ * - Any other branch is in doubt if it exists when the pageserver first lists the branches after the loss. A person has to decide.
+ * - A branch that appears later comes from the new WAL, and is intact.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

@@ -9,10 +9,10 @@ import { correlation, type Observed } from '../steps.ts';
 
 /**
  * Marks a replica's `peer_horizon_lsn` (the LSN that all members have reached) as invalid if it points into WAL that a rescue has given up.
+ * A failed request is repeated in the next reconcile.
  *
- * Say that the rescue kept the WAL up to 0/300, but `peer_horizon_lsn` still says 0/400. All replicas then seem to have lost WAL. If
- * `restore` does not know of the rescue, it would replace its safekeeper's intact replica with a placeholder (a seal). If a request fails,
- * the next reconcile repeats it.
+ * Say that the rescue kept the WAL up to 0/300, but `peer_horizon_lsn` still says 0/400. All replicas then seem to have lost WAL, and a
+ * `restore` container that does not know of the rescue would seal an intact replica.
  */
 export async function voidOldHorizons(
   observed: Observed,
@@ -44,12 +44,10 @@ export async function voidOldHorizons(
 }
 
 /**
- * Whether nothing has been committed since the rescue chose which WAL to keep. That holds while the rescue copies the surviving replica,
- * and from the rescue's end until a compute's first commit.
+ * True while a rescue copies the survivor, and from the end of a rescue until the first commit on the rescued timeline.
  *
- * During that time, a `peer_horizon_lsn` past the end of the WAL is taken to be left over from the WAL that was given up. Later it may
- * instead show a new loss. So from then on, `voidOldHorizons` marks it as invalid only if some replica still has the old WAL up to that
- * LSN.
+ * In that period, a `peer_horizon_lsn` beyond the end of the WAL is assumed to point into the WAL that the rescue gave up. After the first
+ * commit, such a value could also mean that WAL was lost again, so the caller needs more evidence before it invalidates the value.
  */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   if (rescue?.phase !== 'Done' || baseline === undefined) return rescue?.phase === 'Copying';

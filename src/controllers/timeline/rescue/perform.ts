@@ -86,21 +86,21 @@ async function exclude(observed: Observed, { id, seed }: Extract<Change, { kind:
   const { timeline, observation } = observed;
   const client = clientIn(observed, id);
   if (seed !== undefined) await client.createTimeline({ timeline, ...seedSettings(seed) }, signal);
-  // Exclude the replica with membership generation 0. After an exclusion, a safekeeper creates the timeline again only with a higher
-  // generation than the exclusion's. So an exclusion with, say, generation 3 would block the new replica of generation 3 that the rescue
-  // creates next. A safekeeper refuses an exclusion with a lower generation than its replica's, so first set the replica's generation to 0.
+  // Send the exclusion with membership generation 0. The safekeeper will accept the timeline again only with a higher generation than the
+  // exclusion's, so using the current generation would block the replica that the rescue creates next. The replica's own generation is set
+  // to 0 first, because a safekeeper refuses an exclusion with a lower generation than the replica's.
   if ((statusOf(observation, id)?.membership.generation ?? 0) > 0)
     await client.overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
   await client.exclude(timeline, NO_MEMBERSHIP, signal);
 }
 
 /**
- * Makes the pageserver upload. If the pageserver refuses to do so at once, the tenant's `checkpoint_timeout` is shortened instead.
+ * Makes the pageserver upload its data to remote storage. If the pageserver refuses an immediate upload, this function shortens the
+ * tenant's `checkpoint_timeout` instead.
  *
- * Shortening the setting takes two calls of this function. The first call only notes the setting's original value in the returned rescue,
- * which the caller stores in the status. The second call shortens the setting. Because the original value is stored first, it can be put
- * back even after a crash of the operator. If the rescue of another timeline has already shortened the setting, that other rescue is the
- * one that puts the original value back.
+ * That takes two calls, so that the original timeout can be put back even after a crash of the operator. The first call only returns the
+ * original timeout, which the caller stores in the status. The second call shortens it. If another timeline's rescue has already shortened
+ * the timeout, it is left to that rescue to put it back.
  */
 async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
   const { cluster, timeline } = observed;

@@ -87,9 +87,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
     return { ...acted, planned: { ...acted.planned, plan: joined }, rescuing };
   }
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // Choose the status message. If the status offers a rescue as the only way out, say what was lost. Otherwise say why an ordinary recovery
-  // is blocked. A rescue also counts as the only way out if the annotation `force-donor` would work too, because the status then does not
-  // offer that annotation.
+  // If the status offers only a rescue, its message says what was lost. Otherwise the message says why an ordinary recovery is blocked.
+  // Where both a rescue and the annotation `force-donor` would work, the status offers only the rescue.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -104,8 +103,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
 }
 
 /**
- * Builds the result of a reconcile in which the rescue has taken a step. `decided` is the `status.rescue` of the plan that was approved.
- * The new status keeps that plan's `times`, `restarts` and `walForeignBytes`.
+ * Builds the result of a reconcile in which the rescue has taken a step. A few fields of the new `status.rescue` are carried over from the
+ * approved plan (`decided`).
  */
 export function inProgress(
   observed: Observed,
@@ -149,8 +148,8 @@ export function inProgress(
 }
 
 /**
- * The timeline's new baseline, if this phase of the rescue sets a new one. If two histories were in conflict, the new baseline has the
- * history that the plan proposed, because the person has agreed to that plan.
+ * The timeline's new baseline, or undefined if this phase of the rescue leaves the baseline unchanged. If two histories were in conflict,
+ * the new baseline describes the one that the approved plan keeps.
  */
 function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) {
   const isChosen = baseline?.conflict !== undefined && input.baseline?.conflict === undefined;
@@ -164,9 +163,8 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
-  // An abandoned rescue may have suspected a compute of running on outdated replicas, and stored that compute's term in `foreignTerm`. The
-  // timeline no longer needs a rescue, so the compute has proved to be healthy. Remove the field, or a later rescue would inherit it and
-  // refuse that compute.
+  // Clear an abandoned rescue's `foreignTerm`, the term of a compute that was suspected of running on outdated replicas. The suspicion was
+  // wrong, since the timeline no longer needs a rescue. If the term stayed, a later rescue would reject that healthy compute.
   const result = status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined } : status.rescue;
   const rescuing = { entry: isKept ? result : undefined };
   const listens =

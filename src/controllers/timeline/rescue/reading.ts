@@ -13,27 +13,27 @@ export function readPageserver(observed: Observed): PageserverReading | undefine
   const { cluster, timeline, record, rescue } = observed;
   if (cluster.pageservers === undefined) return NOT_ASKED;
   const { positions } = cluster.pageservers;
-  // If the pageserver's position was read too long ago, reconcile again as soon as the pageserver responds. A rescue that is under way does
-  // not need that, because it is reconciled at short intervals anyway.
+  // If the last known position of the pageserver is too old, reconcile again as soon as a new one arrives. Skip that while a rescue is
+  // under way, because the timeline is then reconciled at short intervals anyway.
   const waits = !isRecent(observed, positions.read(timeline)) && !isUnderWay(rescue);
   return positions.read(timeline, waits ? () => cluster.enqueue(record, 'user') : undefined);
 }
 
 /**
- * Whether the pageserver's position is recent enough. Its age is measured at the moment when this reconcile began to read the replicas, and
- * may be at most `READING_AGE_MAX_MS`. Measuring the age now would not work: if a safekeeper's machine is dead, every reconcile waits for
- * that safekeeper, and the position would always seem too old.
+ * Whether the pageserver's position was read recently enough to act on it. The time that this reconcile has spent since it began to read
+ * the replicas does not count. Otherwise the position would always be too old while a safekeeper's machine is dead, because every reconcile
+ * waits for that safekeeper.
  */
 export function isRecent({ clock, readAtMs }: Observed, reading: PageserverReading | undefined): boolean {
   return reading !== undefined && clock.monotonicMs() - reading.ageMs >= readAtMs - READING_AGE_MAX_MS;
 }
 
 /**
- * A rescue's plan was made with a response of the pageserver (`answer`) that was too old. Returns true if the rescue may start anyway,
- * because a newer response confirms the old one. Both of these must hold:
- * - The newer response has the same values in all fields that the plan depends on (`PLANNED_WITH`).
- * - The newer response may itself be too old by the next reconcile, because planning is slow. If it is still fresh, the rescue can simply
- *   wait for the next reconcile.
+ * Whether a rescue may start although its plan is based on an old response of the pageserver (`answer`). It may if a recent response has
+ * arrived meanwhile, and has the same values in all fields that the plan depends on.
+ *
+ * This shortcut is for slow reconciles, in which a response gets too old before it is used. If the recent response has more than half of
+ * its lifetime left, the result is false, because the next reconcile can simply plan with that response.
  */
 export function isConfirmedMeanwhile(observed: Observed, { answer }: PageserverReading): boolean {
   const later = observed.cluster.pageservers?.positions.read(observed.timeline);

@@ -76,8 +76,9 @@ export async function compareRemoteWal(
   if (commit !== 'None') {
     const wal = { ...range, readByte };
     const last = await compareLastCommit(asking, wal, position, commit, signal);
-    // If a rescue or a compute has created the timeline again at this position, the WAL in remote storage has no earlier commit to compare.
-    // In that case only check, below, that the position does not lie in the middle of a WAL record.
+    // The WAL in remote storage may begin exactly at `position`, because a rescue or a compute has created the timeline again there. It
+    // then has no earlier commit to compare with the pageserver's. All that can be checked is that `position` is not in the middle of a WAL
+    // record.
     const beginsHere =
       last.lsn === position &&
       (isAtStart(position, asking.record.positions.baseline?.startLsn) || (await hasNothingBefore(wal, position)));

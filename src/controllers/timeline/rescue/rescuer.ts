@@ -83,8 +83,8 @@ export class Rescuer {
   }
 
   /**
-   * If the timeline needs a rescue, adds the rescue's plan to the result of the ordinary recovery plan. Starts the rescue once a person has
-   * agreed to the plan, or `autoRescue` allows the start.
+   * Plans a rescue if the timeline needs one, and adds the plan to the reconcile's result. Starts the rescue once a person has agreed to
+   * the plan, or if `autoRescue` allows it.
    */
   async offer(stored: Observed, { input: ordinary }: Decision, acted: Acted, signal: AbortSignal): Promise<Acted> {
     const observed = withoutBranchesOfConflict(stored, acted);
@@ -197,8 +197,8 @@ function withoutObstacle(entry: RescueEntry | undefined): RescueEntry | undefine
 }
 
 /**
- * Whether `autoRescue` may start a rescue. No rescue starts automatically while the annotation `safekeeper.dev/rescue` says `cancel`, or
- * has a value that cannot be parsed. Even an old annotation that a GitOps tool has put back prevents the start.
+ * Whether the operator may start a rescue by itself (`autoRescue`). It may not if the annotation `safekeeper.dev/rescue` says `cancel` or
+ * cannot be parsed. That holds even if the annotation is an old one, which a GitOps tool has put back.
  */
 function allowsAutoRescue({ cluster, object }: Observed): boolean {
   const written = parseDecision(annotationOf(object, annotations.rescue) ?? '');
@@ -206,9 +206,9 @@ function allowsAutoRescue({ cluster, object }: Observed): boolean {
 }
 
 /**
- * Makes the rescue's plan, and checks whether the person's annotation approves this plan. An annotation that names another plan is marked
- * as handled, so that it cannot start a rescue later. Marking it changes the plan's id, which is derived from the last handled annotation,
- * so the plan is then made again.
+ * Makes the rescue's plan, and checks whether the annotation `safekeeper.dev/rescue` approves it. If the annotation is for another plan, it
+ * is marked as handled, so that it cannot start a rescue later. The plan is then made a second time, because a plan's id depends on the
+ * last handled annotation.
  */
 function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
   const { status } = observed;
@@ -224,9 +224,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 /**
  * Returns the rescue plan from the status, as input for the next plan.
  *
- * Its list `lostBranches` may wrongly name intact branches: after a crash of the pageserver, a branch looks lost until the pageserver has
- * read up to the branch point again. If the timeline has had two different histories, the next plan would inherit those wrong entries. So
- * in that case only the branches that are known to be lost (`record.branches.lost`) stay in the list.
+ * If the timeline has had two different histories, the next plan inherits this plan's `lostBranches`. So in that case the list is first
+ * reduced to the branches that are known to be lost. The other entries may be wrong: after a crash of the pageserver, an intact branch
+ * looks lost until the pageserver has read up to the branch point again.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -265,8 +265,8 @@ function entryOf(
 }
 
 /**
- * Chooses the step to take in place of `next` while the rescue may not go on, for example during a pause (`veto` says why). The rescue may
- * only undo its temporary changes, or be cancelled. Otherwise it waits. An operator that is not the leader always waits.
+ * Limits what a rescue does while it is not allowed to go on, for example during a pause. Such a rescue may only undo its temporary changes
+ * or be cancelled. Any other step is replaced by `Wait`. If this operator is not the leader, the result is always `Wait`.
  */
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;

@@ -32,8 +32,8 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
 /**
  * Whether the pod may have a replica of this timeline in its `quarantine/` directory without reporting it. That is possible in two cases:
  * - The pod has no `restore` container, which would report the replica.
- * - The list that `restore` reports was too long, and may have been cut before this timeline. Timelines with a replica in quarantine come
- *   first in the list. So one of them can have been cut off only if the last entry has a replica in quarantine too.
+ * - The list of timelines that `restore` reports was truncated, and this timeline is not in it. The list begins with the timelines that
+ *   have a quarantined replica. So if the last entry has none, no such timeline was cut off.
  */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};

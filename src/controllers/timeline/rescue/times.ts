@@ -19,8 +19,8 @@ export async function findTimes(
 ): Promise<NonNullable<RescueEntry['times']>> {
   const { pageserver, baseline } = input;
   const { rescue } = status;
-  // Reuse only the times of a stored plan (`Planned`). An abandoned rescue can have the same id as this plan, but its times may be those of
-  // an earlier loss.
+  // Reuse the times in the status only if they belong to this same plan, and the plan has not begun. The id alone does not show that: a
+  // rescue that was abandoned after an earlier loss can have the same id.
   const isSame = rescue?.phase === 'Planned' && rescue.id === plan.id && rescue.lsn === formatLsn(plan.lsn);
   const stored = isSame ? rescue.times : undefined;
   if (stored?.pageserverStarted !== undefined && !mayHaveFirstCommit(rescue, plan)) return stored;
@@ -57,9 +57,7 @@ function timesOfReplacedCommits(plan: RescuePlan, span: ReplacedSpan, lastShared
   };
 }
 
-/**
- * The period in which the lost commits were made, for a plan that keeps the WAL up to its `lsn` and gives up the commits after that LSN.
- */
+/** The period in which the lost commits were made, if those commits come after the end of the WAL that the plan keeps. */
 function timesOfLastCommits({ lsn, committedLsn }: RescuePlan, baseline: Baseline, lastKeptMs: number | undefined) {
   const seenMs = lastCommitSeenMs(baseline);
   return {
@@ -69,17 +67,17 @@ function timesOfLastCommits({ lsn, committedLsn }: RescuePlan, baseline: Baselin
 }
 
 /**
- * The time after which the lost commits were made. Normally that is `precedingMs`, the time of the pageserver's last commit before the lost
- * WAL. `seenMs` is when the operator saw the lost commits, or 0 if that is unknown.
+ * The start of the period in which the lost commits were made. This is the time of the pageserver's last commit before the lost WAL
+ * (`precedingMs`).
  *
- * Undefined if the two times contradict each other. Say that the operator saw the lost commits at 10:00, but the pageserver's "preceding"
- * commit is from 10:05. That commit then comes from a compute that started later on outdated replicas, and says nothing about the loss.
+ * Undefined if that commit was made after the operator had already seen the lost commits (`seenMs`, 0 if unknown). Such a commit comes from
+ * a compute that started later on outdated replicas, so it does not date the loss.
  */
 function startOfLoss(precedingMs: number | undefined, seenMs: number): string | undefined {
   return seenMs > 0 && (precedingMs ?? 0) > seenMs ? undefined : format(precedingMs);
 }
 
-/** Whether the lost commits are those after the plan's LSN, rather than earlier ones that other WAL has replaced. */
+/** True if the lost commits come after the WAL that the plan keeps. False if they lie earlier, where a compute has overwritten them. */
 function losesLastCommits({ replacedBytes, refusal }: RescuePlan): boolean {
   return replacedBytes === 0n || refusal === 'HistoriesJoined';
 }
@@ -94,8 +92,8 @@ function mayHaveFirstCommit(stored: RescueEntry | undefined, { pageserverLsn }: 
 }
 
 /**
- * A compute has overwritten the commits from `fromLsn` to `untilLsn` with different WAL. Returns true if the plan loses nothing else, so
- * that the time of the last lost commit is known. It is not known if the plan also gives up that compute's own commits.
+ * Whether the only lost commits are those that a compute has overwritten (`fromLsn` to `untilLsn`). If the plan also gives up that
+ * compute's own commits, the time of the last lost commit is unknown.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;
