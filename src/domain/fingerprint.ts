@@ -42,11 +42,9 @@ export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
   /**
-   * A second commit time from the pageserver: the latest one in the WAL before a replica's last commit. Set only if `timeUs` comes from the
-   * pageserver, and is later than that commit of the replica.
-   *
-   * If `earlierUs` equals `timeUs`, the commit records may merely be out of time order. If the two differ, the pageserver has another
-   * history than the replica. `compareMarks` has an example.
+   * The pageserver's latest commit time as of an earlier LSN: just before the replica's last commit record. Set only if the pageserver's
+   * `timeUs` is later than the replica's last commit. `compareMarks` uses it to tell a different history from commit records that are
+   * merely out of time order.
    */
   readonly earlierUs?: bigint | undefined;
 }
@@ -71,11 +69,12 @@ function compareMarks(known: Mark, read: Mark): Continuity {
   if ('digest' in known || 'digest' in read) return 'Unknown';
   // Both values are timestamps from commit records, so the same commit has exactly the same time in both places.
   if (read.timeUs === known.timeUs) return 'Yes';
-  // The times differ. `known` is the pageserver's latest commit time, and `read` is the time of the replica's last commit.
-  // - If the replica's time is later, the pageserver lacks that commit, so the histories differ.
-  // - If the pageserver's time is later, both may still have the same WAL, because commit times are not strictly in WAL order: the record
-  //   of a commit at 12:00:02 can precede that of a commit at 12:00:01. The pageserver then reports 12:00:02 both before and after the
-  //   second record, so `earlierUs` equals `timeUs`. The histories are known to differ only if these two fields differ.
+  // `known` is the pageserver's latest commit time, and `read` is the time of the replica's last commit. If `read` is later, the pageserver
+  // lacks that commit, so the histories differ.
+  //
+  // A later `known` alone proves nothing, because commit records are not strictly in time order. The pageserver's time may come from a
+  // record that precedes the replica's last commit, and then `earlierUs` has the same time. If `earlierUs` has another time, the pageserver
+  // has a commit that the replica lacks.
   const isNew = known.earlierUs !== undefined && known.earlierUs !== known.timeUs;
   return read.timeUs > known.timeUs || isNew ? 'No' : 'Unknown';
 }
@@ -102,9 +101,8 @@ export interface SharedCommit {
   readonly lsn: Lsn;
   readonly askedLsn: Lsn;
   /**
-   * The result of checking whether the pageserver has joined two histories, that is, has read one history up to some LSN and another after
-   * it. The check is made only if the last commits of the replica and the pageserver match, and yet the pageserver's earlier WAL may come
-   * from another history.
+   * Says whether the pageserver has mixed WAL of two histories. A matching last commit does not rule that out, because the pageserver's
+   * earlier WAL may come from another history. Set only if the last commits match, and the operator suspects such a mix.
    */
   readonly join?: Join | undefined;
 }

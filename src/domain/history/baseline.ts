@@ -23,8 +23,8 @@ import { differsFromPageserver, hasFed, hasTakenCommit, type Ingested } from './
 /** What the operator stores of a timeline's history. It is kept even when all replicas are lost. */
 export interface Baseline extends History {
   /**
-   * Every member has at some time reported a commit position at or after this LSN. A member may forget its latest commit position in a
-   * restart, but that does not lower this value. 0 until the operator has seen the timeline on all members.
+   * The commit position that all members are known to have reached. It does not go down when a member restarts and forgets its latest
+   * commit position. 0 until the operator has seen the timeline on all members.
    */
   readonly commitLsn: Lsn;
   /**
@@ -74,10 +74,9 @@ export interface Baseline extends History {
    */
   readonly oldHorizonLsn?: Lsn | undefined;
   /**
-   * An LSN that is known to be committed, but that lies after `endLsn` and after the end of every replica that the operator can read. Say
-   * that the pageserver is at 0/400, the reachable replicas end at 0/300, and the other members are unreachable or have lost their replica.
-   * The operator stores 0/400, to check whether a member that returns has the WAL up to there. Cleared once a replica reaches the LSN,
-   * unless that replica may have other WAL there.
+   * A committed LSN that neither `endLsn` nor any readable replica reaches. Say that the pageserver is at 0/400, but the readable replicas
+   * end at 0/300. The operator stores 0/400, so that it can check whether a returning member has the missing WAL. Cleared once a replica
+   * reaches this LSN, unless the replica's WAL may be from another history.
    */
   readonly owedLsn?: Lsn | undefined;
   /**
@@ -166,9 +165,8 @@ export function followPageserver(
   if (next === undefined) return known;
   const ends = (known.conflict ?? []).map(({ lsn }) => lsn);
   const contested = ends.reduce((sum, end) => sum + end - known.endLsn, lostBeforeConflict(known, ends));
-  // Find `forkLsn`, the LSN from which the old history's commits are lost. Usually it lies within the WAL that the old baseline describes.
-  // But say that the old baseline starts at 0/500, and the replica that the pageserver now follows (`next`) ends at 0/300. The WAL from
-  // 0/300 to 0/500 then counts as lost too, except for the part that the pageserver still has.
+  // Find `forkLsn`, the LSN at which the lost commits begin. Usually that is within the old baseline. But if the new history (`next`) ends
+  // before the old baseline starts, the WAL in the gap is lost too, apart from what the pageserver still has.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const forkLsn = maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
   const span = forkLsn < known.startLsn ? known.replacedSpan : replacedSpanOf(known, forkLsn);
@@ -177,32 +175,33 @@ export function followPageserver(
     generation: known.generation,
     rescue: known.rescue,
     replacedBytes: (known.replacedBytes ?? contested) + maxLsn(known.endLsn, known.owedLsn ?? INVALID_LSN) - forkLsn,
-    // If an earlier loss is still noted, `span` describes that loss. The present loss may begin at a lower LSN, so keep the lower start.
+    // `span` may describe an earlier loss. Extend it backwards if the new loss begins at a lower LSN.
     replacedSpan: span === undefined ? undefined : { ...span, fromLsn: minLsn(span.fromLsn, forkLsn) },
   };
 }
 
 /**
- * While replicas have two conflicting histories, returns how many bytes of known commits are missing from both. `ends` are the LSNs at
- * which the two histories end. The missing commits are an earlier loss that nobody has accepted yet: a compute overwrote them before the
- * conflict began. They are computed from `replacedSpan`, because the operator clears `replacedBytes` when a conflict begins.
+ * Counts the bytes of commits that were already lost when two histories came into conflict. A compute overwrote these commits, so neither
+ * history has them, and nobody has accepted the loss yet. `ends` has the end LSN of each history.
+ *
+ * The count is computed from `replacedSpan`, because `replacedBytes` is cleared when a conflict begins.
  */
 export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline, ends: readonly Lsn[]): bigint {
   if (conflict === undefined || replacedSpan === undefined) return 0n;
   const { fromLsn, untilLsn } = replacedSpan;
-  // If the replaced commits begin exactly where the two histories diverge, one of the two histories may still contain those commits. So
-  // count only the commits that lie after the end of the longer history.
+  // If the commits of `replacedSpan` begin exactly where the two histories diverge, one history may still contain them. In that case, count
+  // as lost only the commits after the end of the longer history.
   const lostFromLsn = fromLsn === endLsn ? ends.reduce(maxLsn, fromLsn) : fromLsn;
   return maxLsn(untilLsn, lostFromLsn) - lostFromLsn;
 }
 
 /**
- * Whether a replica (`log`) that contradicts the baseline can be ignored, because the pageserver is proven to read the baseline's history.
- * Say that `log` diverges from the baseline at 0/300. The proof is a second replica that agrees with the baseline, and has the pageserver's
- * last commit. That commit must lie after 0/300, because earlier commits are in both histories.
+ * Whether to ignore a replica (`log`) that contradicts the baseline. It is ignored if the pageserver is proven to follow the baseline. The
+ * proof is another replica that agrees with the baseline and has the pageserver's last commit. That commit must lie after the LSN at which
+ * `log` diverges, because earlier commits are in both histories.
  *
- * Both replicas can have that commit, if one compute has sent the same WAL in two terms, after it was elected again on an old disk. The
- * compute can go on only in the later term. So in this case, `log` is not ignored if its last term is higher than the second replica's.
+ * `log` may have that commit too, because a compute that is elected again on an old disk sends the same WAL in a new term. Then `log` is
+ * kept if its last term is higher than the other replica's, because the compute can go on only in the higher term.
  */
 function isSuperseded(
   log: Log & Relation,
@@ -281,16 +280,16 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 }
 
 /**
- * Updates `replacedEndLsn`. Up to that LSN, remote storage may have WAL of a history that was given up. The field stays set after a person
- * has accepted the loss, because that history's segments stay in remote storage. `givenUpLsn` is the end of any uploaded WAL that a running
- * rescue gives up.
+ * Updates `replacedEndLsn`, the LSN up to which remote storage may have WAL of a discarded history. Accepting the loss does not clear the
+ * field, because the old segments stay in remote storage. If a running rescue discards WAL that was already uploaded, `givenUpLsn` is the
+ * end of that WAL.
  */
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // When a person gives up WAL, check whether a whole segment in remote storage can contain any of it. Safekeepers upload a whole segment
-  // only once it is full, so that is possible only if the given-up WAL reached the end of a segment. If it did not, leave remote storage
-  // trusted, so that a later rescue can use the WAL there.
+  // Check whether WAL that a person has just given up may be in a full segment in remote storage. Safekeepers upload a full segment only
+  // when the WAL reaches the segment's end. So if the given-up WAL crosses no segment boundary, a later rescue can still trust remote
+  // storage.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
@@ -303,10 +302,10 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, gi
 }
 
 /**
- * Describes the commits of the baseline `known` that lie after `fromLsn`, once they turn out to be lost or in doubt. The result is stored
- * as `replacedSpan`. If an earlier loss still awaits a person's decision, the description of that earlier loss is returned unchanged.
+ * Returns the `replacedSpan` to store when the baseline's commits after `fromLsn` turn out to be lost or in doubt. If an earlier loss still
+ * awaits a person's decision, the stored span is kept.
  *
- * `fromLsn` is a parameter because it cannot be computed as `endLsn - replacedBytes`: the lost bytes may include commits after `endLsn`.
+ * The caller has to pass `fromLsn`. `endLsn - replacedBytes` would be wrong, because `replacedBytes` may count commits after `endLsn`.
  */
 export function replacedSpanOf(known: Baseline, fromLsn: Lsn): ReplacedSpan | undefined {
   if ((known.replacedBytes ?? known.conflict) !== undefined) return known.replacedSpan;

@@ -45,11 +45,12 @@ export async function searchJoin(
 }
 
 /**
- * Checks whether the pageserver has joined two histories that diverge at `forkLsn`: an old history, and the replica's. `position` is the
- * pageserver's position. Without a join, the pageserver and the replica have the same first commit after `forkLsn`. So there is a join in
- * two cases:
- * - The replica lacks the pageserver's first commit, which must then be from the old history. The result's `lsn` is the end of that commit.
- * - The replica has an earlier commit after the fork, which the pageserver lacks. The result's `lsn` is `forkLsn`.
+ * Checks whether the pageserver read WAL of an old history after `forkLsn`, before it went on with the replica's WAL. `position` is the
+ * pageserver's position.
+ *
+ * If the pageserver read only the replica's WAL, both have the same first commit after `forkLsn`. So either of these shows a join:
+ * - The replica lacks the pageserver's first commit. The result's `lsn` is the end of that commit.
+ * - The pageserver lacks the replica's first commit. The result's `lsn` is `forkLsn`.
  */
 async function findJoin(probe: JoinProbe, forkLsn: Lsn, position: Lsn): Promise<Join> {
   const firstLsn = await firstCommitAfter(probe, alignDown(forkLsn), position);
@@ -57,9 +58,9 @@ async function findJoin(probe: JoinProbe, forkLsn: Lsn, position: Lsn): Promise<
   const first = await probe.hasCommit(firstLsn);
   if (first.continuity === 'Unknown') return { kind: 'Unknown' };
   if (first.continuity === 'No') return { kind: 'Joined', forkLsn, lsn: firstLsn };
-  // The pageserver's first commit after `forkLsn` is on the replica too, so the pageserver has read no commit of an old history. But it may
-  // have read old records that are not commits. Say that `forkLsn` is 0/300, and the shared commit is at 0/500. If the replica also has a
-  // commit at 0/400, the pageserver has missed it. So the pageserver had other WAL at 0/400, and has mixed two histories after all.
+  // The replica has the pageserver's first commit after `forkLsn`. Now check the other direction: does the replica have an earlier commit
+  // after `forkLsn`, which the pageserver has skipped? If so, the pageserver read WAL of an old history there, and that WAL just happened
+  // to contain no commit.
   const skippedUs = await probe.replicaTimeBetween(forkLsn, first.lsn);
   const isSkipped = skippedUs !== undefined && skippedUs > ((await probe.timeAt(alignDown(forkLsn))) ?? 0n);
   return isSkipped ? { kind: 'Joined', forkLsn, lsn: forkLsn } : { kind: 'OneHistory' };

@@ -15,8 +15,8 @@ export interface History {
   /** The furthest position that is known to be committed. */
   readonly endLsn: Lsn;
   /**
-   * An upper bound on the terms in which the WAL up to `endLsn` was committed. A compute that is elected in a higher term must keep those
-   * commits, so its own WAL has to begin at `endLsn` or later.
+   * All WAL up to `endLsn` was committed in this term or earlier. A compute of a later term must keep those commits, so its term has to
+   * begin at `endLsn` or later.
    */
   readonly term: Term;
   /** The last few terms that wrote this WAL. Empty if the history was stored by an earlier release of the operator. */
@@ -82,9 +82,8 @@ export function relate(history: History, log: Log): Relation {
 }
 
 /**
- * Describes two histories, `own` and `other`, that have the same WAL up to `lsn`, and different commits after it. `own.term` is the term
- * that wrote the first record after `lsn` in the `own` history, and `own.lsn` is where that history's commits end. `other` has the same two
- * fields for the other history.
+ * Describes two histories, `own` and `other`, that diverge at `lsn` and have different commits after it. Each of the two has the term that
+ * wrote its first record after the divergence, and the LSN at which its commits end.
  */
 export interface Fork {
   readonly lsn: Lsn;
@@ -161,9 +160,8 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const { timelineStartLsn, termHistory = [], lastLogTerm } = log;
   const endLsn = minLsn(log.commitLsn, log.flushLsn);
   const writers = termHistory.filter(({ lsn }, at) => lsn < endLsn && termHistory[at + 1]?.lsn !== lsn);
-  // Use the latest term in the replica's term history, even if the replica has no WAL of that term yet. Say that a lagging replica ends at
-  // 0/300, and term 6 begins at 0/400. The replica may have learned from the compute of term 6 that its WAL is committed, so the result
-  // must name term 6.
+  // `term` must be at least the term in which the WAL was committed. So use the latest term in the term history, not the term of the last
+  // WAL record. A lagging replica can learn from a newer compute that its WAL is committed, before it gets any WAL from that compute.
   const term = termHistory.at(-1)?.term ?? lastLogTerm;
   // After a rescue with seeds, the timeline's WAL begins later than before. An old replica that gets WAL from the new compute still reports
   // its old start LSN. The true start is then the LSN at which the replica's first term begins.
@@ -261,8 +259,8 @@ function findTwin({ fingerprint, terms }: History, { fingerprints }: Log, shared
 }
 
 /**
- * The first LSN before `endLsn` at which the two term histories name different terms as the writer of the WAL. `terms` belongs to a
- * `History`, and so may lack its oldest entries. `own` is the term history of the log that is compared with it.
+ * Finds the first LSN before `endLsn` at which two term histories disagree on which term wrote the WAL. `terms` comes from a `History`, and
+ * may lack its oldest entries. `own` comes from a replica.
  */
 function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | undefined {
   const [first] = terms;

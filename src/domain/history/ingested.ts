@@ -18,18 +18,18 @@ export interface Ingested {
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /**
-   * Set if the operator has found that every replica's WAL ends before the pageserver's position. The value describes the moment of that
-   * discovery, and is kept as long as the resulting rescue plan is stored.
+   * Set if a rescue's plan has no replica to copy (no survivor), usually because all replicas are behind the pageserver. The operator uses
+   * it to notice when the pageserver advances after all. Cleared once the rescue has created its new replicas.
    */
   readonly shortfall?: Shortfall | undefined;
   /**
-   * A shard's position that lies in the middle of a WAL record of the baseline's history, as read from the replicas. A shard always stops
-   * at a record boundary, so this shard must have another history.
+   * Set if a shard's position falls in the middle of a WAL record on the replicas. The value is that position. A shard always stops at a
+   * record boundary, so this shard must have read another history.
    */
   readonly withinRecordLsn?: Lsn | undefined;
   /**
-   * Whether Postgres cannot start at this position until one more WAL record is written, and no rescue is left to write that record. That
-   * happens if the SafekeeperTimeline is deleted after a rescue has created its seeds.
+   * True if an interrupted rescue has left the timeline at a position where Postgres cannot start. The rescue still had to write one WAL
+   * record. This happens if the SafekeeperTimeline is deleted after the rescue has created its seeds.
    */
   readonly lacksRecord?: boolean;
 }
@@ -44,7 +44,7 @@ export interface Shortfall {
   readonly mayHaveForgotten?: boolean | undefined;
   /** Members that did not report a replica when the operator found that all replicas are behind the pageserver. */
   readonly absent: readonly SafekeeperId[];
-  /** The rescue plan's source (the replica whose WAL the pageserver is to read), and the end of its WAL when the plan was made. */
+  /** The replica from which the rescue plans to let the pageserver read WAL. `lsn` is where that WAL ended when the plan was made. */
   readonly source?: { readonly id: SafekeeperId; readonly lsn: Lsn } | undefined;
 }
 
@@ -85,8 +85,8 @@ export function dependsOnMemory(starts: readonly Lsn[], { uploadedLsn = INVALID_
 }
 
 /**
- * The branches that the pageserver could not serve after a crash, although a replica has the WAL up to their branch points. The pageserver
- * has not uploaded that WAL, and no replica would send it again, because a safekeeper sends only WAL that it knows to be committed.
+ * Finds the branches that a crash of the pageserver would make unreadable. The pageserver has not uploaded the WAL up to their branch
+ * points, and would have to read it again. A replica has that WAL, but would not send it, because no replica knows that it is committed.
  */
 export function branchesAfterCommit(logs: readonly Log[], { branches = [], uploadedLsn }: Ingested): BranchPoint[] {
   return branches.filter(

@@ -36,24 +36,22 @@ export function possibleJoinsOf(baseline: Baseline | undefined, log: Log, ingest
 }
 
 /**
- * The LSN at which a compute may have overwritten commits that the operator never saw on any replica. The baseline does not include such
- * commits, so comparing the log with the baseline would not reveal their loss.
+ * Returns the LSN from which a new compute may have overwritten commits that only the pageserver had. The baseline does not include such
+ * commits, so comparing a replica (`log`) with the baseline would not reveal their loss.
  *
- * Say that the baseline ends at 0/300, and the pageserver has reached 0/400 while no replica did. Later the log shows a term that begins at
- * 0/300 and is later than the baseline's term. The result is then 0/300, because the compute of that term may have replaced the WAL up to
- * 0/400. That is only a suspicion: the same compute may instead have written the original WAL, while the operator was not watching.
+ * Say that the pageserver was at 0/400 while the baseline and all replicas ended at 0/300. Later a replica shows a new term that begins at
+ * 0/300. The result is then 0/300. It is only a suspicion: that term may have written the pageserver's WAL in the first place, while the
+ * operator was not watching.
  */
 export function unseenForkOf(baseline: Baseline | undefined, log: Log, ingested?: Ingested): Lsn | undefined {
   return unseenForksOf(baseline, log, ingested)[0];
 }
 
 /**
- * The LSNs at which newly elected computes may have begun to overwrite commits that the operator never saw on any replica, lowest first.
- * {@link unseenForkOf} has an example.
+ * Like {@link unseenForkOf}, but returns several suspect LSNs, lowest first. Each is the start of a term whose election the operator
+ * missed. Any of these elections may have been held on outdated replicas, so checking only the first is not enough.
  *
- * There are several LSNs if the operator has missed several elections. Say that an ordinary election at 0/300 was followed by one on
- * outdated replicas at 0/380. The old and the new WAL differ only from 0/380 on, so a check at 0/300 alone would find nothing. Each LSN
- * costs one search of the pageserver's commits, so only the first LSN and the latest few are returned.
+ * Each LSN costs one search of the pageserver's commits, so only the first and the latest few are returned.
  */
 function unseenForksOf(baseline: Baseline | undefined, log: Log, ingested?: Ingested): Lsn[] {
   const reachedLsn = maxLsn(ingested?.shortfall?.lsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
@@ -74,11 +72,9 @@ function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] 
 }
 
 /**
- * Returns the LSN at which a replica (`log`) may diverge from the baseline, if the check of the baseline's fingerprint on that replica had
- * no result. The check has no result if, for example, the safekeeper has removed the WAL that the fingerprint covers.
- *
- * Say that term 5 wrote that WAL, and began at 0/300. The result is then 0/300. Rolled-back replicas may have elected a second compute in
- * term 5, and only the fingerprint could have told its WAL from the first compute's.
+ * Returns an LSN at which a replica (`log`) may diverge from the baseline although both have the same terms. Rolled-back replicas can elect
+ * two computes in one term, and normally the baseline's fingerprint reveals that. But the fingerprint cannot always be checked: the
+ * safekeeper may have removed that WAL. Only then is there a result: the start of the term that wrote the fingerprinted WAL.
  */
 function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log): Lsn | undefined {
   if (fingerprint === undefined || fingerprints === undefined) return undefined;
@@ -88,39 +84,35 @@ function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log
 }
 
 /**
- * The LSNs at which a replica's history may diverge from an older history that it has replaced. The two cannot be compared directly,
- * because the baseline already describes the new history. So the LSNs are estimated from what the baseline has noted about the loss. Two
- * histories always diverge where a term begins, so the candidates come from the replica's term history.
+ * Guesses the LSNs at which the current history may diverge from an older one that it has replaced. The baseline no longer describes the
+ * older history, so the two cannot be compared. The guesses are mainly the starts of the replica's terms near the loss that the baseline
+ * has noted, because histories diverge only where a term begins.
  */
 function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Baseline, { termHistory = [] }: Log) {
   const replacedLsn = replacedSpan?.fromLsn ?? (replacedBytes === undefined ? undefined : startLsn);
-  // `replacedLsn` is where the lost commits are noted to begin, but the old and the new history may diverge later. That happens if the lost
-  // commits lay after the end of the old baseline. Histories diverge where a term begins, so take the start of the replica's first term at
-  // or after `replacedLsn`.
+  // Histories diverge only where a term begins, so take the start of the first term at or after `replacedLsn`. `replacedLsn` itself is too
+  // early if the lost commits lay after the end of the old baseline.
   const electedLsn = termHistory.find(({ lsn }) => replacedLsn !== undefined && lsn >= replacedLsn)?.lsn;
-  // The election at `electedLsn` may have been an ordinary one, which lost no WAL, and which the operator has merely missed. The old and
-  // the new history then diverge at a later election. So also take the first few elections at or after the end of the old baseline.
+  // The operator may have missed several elections, and WAL may have been lost only in a later one. So also try the first few terms that
+  // begin at or after the end of the old baseline.
   const unseenFromLsn = replacedSpan?.untilLsn ?? replacedLsn;
   const unseen = termHistory.flatMap(({ lsn }) => (unseenFromLsn !== undefined && lsn >= unseenFromLsn ? lsn : []));
-  // If an earlier search found that the pageserver has mixed two histories, it has stored `joinedLsn`. That is not always the LSN at which
-  // the two diverge: it may be the end of a later commit of the old history. So also take the start of the replica's last term before
-  // `joinedLsn`.
+  // If a join is already known, also try the start of the last term before `joinedLsn`. The histories may have diverged there, because
+  // `joinedLsn` can lie some commits after the divergence.
   const beforeJoinLsn = termHistory.findLast(({ lsn }) => joinedLsn !== undefined && lsn < joinedLsn)?.lsn;
   return [electedLsn ?? replacedLsn, ...unseen.slice(0, SEARCHED_ELECTIONS_MAX), beforeJoinLsn, joinedLsn];
 }
 
 /**
- * Updates `joinedLsn` in `next`, the baseline that is about to replace the stored one (`before`). The field says that the pageserver has
- * *joined* two histories: it has appended WAL of a new history to WAL of an old one.
+ * Sets or clears `joinedLsn` in the new baseline (`next`). The field says that the pageserver has mixed WAL of two histories (a *join*).
  *
- * The field is set when a comparison of the pageserver with a replica shows a join. It stays set even if that replica is lost later. But a
- * crash can take the pageserver back to before the join, so the field is cleared in two cases:
- * - The pageserver's position is at or before `joinedLsn`.
- * - A comparison shows that the pageserver has one history, and the compared replica begins at or before `joinedLsn`. This result outweighs
- *   another replica that shows a join, because damage on a replica can look like a join, but never like one history.
+ * The field is set when a comparison with a replica shows a join, and stays set even if that replica is lost. But a crash of the pageserver
+ * can undo the join, so the field is cleared in two cases:
+ * - The pageserver is back at or before `joinedLsn`.
+ * - A comparison shows no join, and the compared replica begins at or before `joinedLsn`. This case needs a tenant with one shard, because
+ *   only the first shard can be compared.
  *
- * With several shards, the second case does not clear a stored `joinedLsn`. Only the first shard is compared, and the other shards may
- * still have the join.
+ * The second case applies even if another replica shows a join. Damage on a replica can look like a join, but cannot hide one.
  */
 export function withJoin(
   {

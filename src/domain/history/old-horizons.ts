@@ -18,9 +18,9 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
   const statuses = answersOf(observation).map(({ status }) => status);
   if (withOldHorizons(baseline, statuses).oldHorizonLsn === INVALID_LSN) return observation;
   const logs = statuses.filter((status) => relate(baseline, status).kind !== 'Other');
-  // Find the highest `peer_horizon_lsn` that is still plausible. For the most advanced replica, count all its WAL, not only the committed
-  // part. A safekeeper forgets its latest commit position when it restarts, so a limit from commit positions alone could be too low. A
-  // valid `peer_horizon_lsn` would then be discarded as a leftover from before the rescue.
+  // Find the highest plausible `peer_horizon_lsn`. Any higher value counts as left over from before the rescue. Include the uncommitted WAL
+  // of the most advanced replica: a restarted safekeeper forgets its latest commit position, so commit positions alone could give a limit
+  // that rejects valid values.
   const ends = [...logs.map(({ commitLsn }) => commitLsn), latestOf(logs)?.flushLsn ?? INVALID_LSN];
   const furthest = ends.reduce(maxLsn, baseline.endLsn);
   const clean = (status: ReplicaStatus) =>
@@ -48,8 +48,8 @@ export function withNewHorizons(baseline: Baseline, statuses: readonly ReplicaSt
 }
 
 /**
- * Notes in the baseline that `peer_horizon_lsn` cannot be trusted, if a disk has returned with WAL that a rescue gave up. The reason is
- * that the safekeeper with that disk passes its outdated `peer_horizon_lsn` on to the other safekeepers.
+ * Marks `peer_horizon_lsn` as untrusted in the baseline when an old disk returns with WAL that a rescue gave up. The safekeeper on that
+ * disk spreads its outdated `peer_horizon_lsn` to the other safekeepers.
  */
 export function withOldHorizons(baseline: Baseline, statuses: readonly ReplicaStatus[]): Baseline {
   if (baseline.oldHorizonLsn !== INVALID_LSN) return baseline;

@@ -5,12 +5,11 @@ import type { Ingested } from './ingested.ts';
 // Keeps track of the LSN up to which all shards of a tenant have the same history ("Where the shards agree" in docs/internals/rescue.md).
 
 /**
- * If a timeline cannot be rescued, a person continues the database in a new branch. This type says why it is uncertain at which LSN that
- * branch should begin. The risk is a compute that started unnoticed on outdated replicas, and whose WAL only some of the pageserver's
- * shards have read. `laterLsn` is where the branch could begin if no such compute has run.
- * - `Earlier`: the operator advises the earlier LSN `lsn`, so that the branch has no WAL of such a compute.
- * - `Unproven`: the operator knows no safe LSN, because it has never seen the shards agree, and does not know which computes have started.
- *   A person has to choose the LSN. A branch at `laterLsn` may mix two histories.
+ * Says why it is unclear at which LSN to branch off a timeline that cannot be rescued. A compute may have started unnoticed on outdated
+ * replicas, and only some of the pageserver's shards may have read its WAL. A branch at `laterLsn` would then mix two histories. If no such
+ * compute has run, `laterLsn` is safe.
+ * - `Earlier`: the operator advises the earlier `lsn`, which leaves out any WAL of such a compute.
+ * - `Unproven`: a person has to choose the LSN. The operator knows no safe one, because it has never seen the shards agree.
  */
 export type ShardDoubt =
   | { readonly kind: 'Earlier'; readonly lsn: Lsn; readonly laterLsn: Lsn }
@@ -26,11 +25,11 @@ export function areShardsUnproven({ lowestLsn, highestLsn }: Ingested, baseline:
 }
 
 /**
- * Advances `shardsAgreeLsn`, the LSN up to which all shards are known to have the same WAL, to the LSN that all shards have uploaded.
+ * Advances `shardsAgreeLsn` to the LSN that all shards have uploaded. The field says how far all shards are known to have the same WAL.
  *
- * Pass the pageserver's position (`ingested`) only while the timeline has all its replicas. At other times, the shards may have uploaded
- * another history than the baseline's. They may also have done so if the baseline's history has replaced an older one. In that case
- * `shardsAgreeLsn` advances only once the uploads have passed the end of the older history (`replacedEndLsn`).
+ * It must not advance while the uploads may be from another history than the baseline's. Two rules ensure that:
+ * - The caller passes `ingested` only while the timeline has all its replicas.
+ * - If an older history was replaced, the uploads must first pass its end (`replacedEndLsn`).
  */
 export function withAgreedShards(before: Baseline | undefined, next: Baseline, ingested?: Ingested): Baseline {
   const known = before?.shardsAgreeLsn;

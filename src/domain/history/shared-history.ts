@@ -2,8 +2,8 @@ import { INVALID_LSN, type Lsn, minLsn } from '../lsn.ts';
 import type { TermHistory } from '../term.ts';
 
 /**
- * The LSN up to which two logs were written in the same terms, and so have the same bytes unless two computes got the same term; 0 if they
- * have no term in common. Both logs must reach `endLsn`.
+ * The LSN up to which two term histories agree, or 0 if they have no term in common. Up to there the two replicas have the same WAL, unless
+ * two computes were elected in the same term. The WAL of both replicas must reach `endLsn`.
  */
 export function sharedEnd(one: TermHistory, other: TermHistory, endLsn: Lsn): Lsn {
   const differing = one.findIndex(({ term, lsn }, index) => other[index]?.term !== term || other[index].lsn !== lsn);

@@ -23,8 +23,8 @@ export interface Remembered {
    */
   readonly isRescued: boolean;
   /**
-   * A range of lost WAL that a compute may be sending again. This range is hashed too, to check that the compute sends the same bytes that
-   * were lost.
+   * An extra range to hash: WAL that was lost, and that a compute may be sending again. The digest shows whether the compute sends the
+   * original bytes.
    */
   readonly awaited?: WalWindow | undefined;
   /**
@@ -92,12 +92,11 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 }
 
 /**
- * Whether a replica whose WAL differs from its peers' is damaged, rather than part of a second history. This test is used when the
- * checksums of the replica's WAL records cannot be read. The replica counts as damaged if both of these hold:
- * - At least two other replicas agree on the digest of that WAL, and their digest does not contradict the baseline.
- * - The replica is known to have followed the same compute. Say that term 5 wrote the differing WAL. At an earlier read, the replica
- *   already had commits of term 5, and was not hollow. A second history would then need a second compute in term 5. That is unlikely,
- *   because it can be elected only if a majority has forgotten its votes.
+ * Decides by majority that a replica with differing WAL is damaged, and not part of a second history. This is the fallback if the checksums
+ * of its WAL records cannot be read. Two conditions must hold:
+ * - At least two other replicas agree on the digest of that WAL, and do not contradict the baseline.
+ * - At an earlier read, the replica was not hollow, and already had commits of the term that wrote the differing WAL. A second history
+ *   would then need a second compute in the same term, which is unlikely: a majority would have to forget its votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>
@@ -116,9 +115,9 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
   if (baseline === undefined) return false;
   const before = recorded.get(id);
   if (before?.isHollow === true || committedEnd(status) > baseline.endLsn) return true;
-  // A replica counts as changed, and so gets its WAL hashed, if its WAL no longer ends where it did at the last read (`before`). If no
-  // earlier read is stored, the replica counts as changed too, with one exception: it ends exactly where the baseline ends, and the
-  // baseline has no fingerprint to compare it with. A fresh copy of an idle timeline is an example.
+  // The replica has changed if the end of its WAL has moved since the last read (`before`). Without an earlier read, assume a change. The
+  // exception is a replica that ends exactly where a baseline without a fingerprint ends, such as a fresh copy of an idle timeline. There
+  // is no fingerprint to compare its WAL with.
   return before === undefined
     ? baseline.fingerprint !== undefined || status.flushLsn !== baseline.endLsn
     : before.flushLsn !== status.flushLsn;

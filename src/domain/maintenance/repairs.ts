@@ -86,9 +86,8 @@ export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
 }
 
 /**
- * Whether safekeeper `id` awaits a repair, while all other members are intact and keep up with the compute. If so, the safekeeper may be
- * restarted even if commits pause without it, as in a timeline with only two members. A better moment will not come, because the other
- * members are healthy already.
+ * Whether safekeeper `id` awaits a repair and is the timeline's only unhealthy member. Waiting would not bring a better moment for its
+ * restart. So the restart is allowed even if it pauses commits, as in a timeline with only two members.
  */
 function isOnlyBadMember(
   { verdict, isStale }: JudgedTimeline,
@@ -100,11 +99,10 @@ function isOnlyBadMember(
 }
 
 /**
- * Whether a timeline's rescue may restart safekeeper `id`, even though the same timeline has no quorum without that safekeeper. The restart
- * is allowed in two cases:
- * - The rescue has given up another member for good. Waiting is pointless, because that member will never return to stand in for `id`.
- * - The restart creates a seed (a new replica without WAL). That loses no commit: a replica that has usable WAL after the seed's LSN is
- *   never replaced by a seed.
+ * Whether a rescue may restart safekeeper `id` although the rescued timeline has no quorum without it. It may in two cases:
+ * - The rescue has given up another member for good, so waiting for that member is pointless.
+ * - The restart creates a seed (a new replica without WAL). No commit is lost, because a seed never replaces a replica that has usable WAL
+ *   after the seed's LSN.
  */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
   return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
@@ -123,13 +121,11 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 }
 
 /**
- * Decides between the needs of two timelines, A and B. The rescue of A needs a restart of safekeeper `survivor`. But that safekeeper also
- * has an intact replica of B, or the best one that is left. B, which `verdict` describes, has lost its quorum and waits for a person to
- * decide on a rescue. Returns whether the restart is allowed:
- * - If B's rescue could begin now, the restart is allowed, unless B has a hollow or empty replica that makes it unsafe. That replica might
- *   help to elect a compute while `survivor` is down, or a compute might be committing on that replica and `survivor` now.
- * - If B's rescue cannot begin now, the decision about B may never come, and A should not wait for it without a quorum. So the restart is
- *   allowed if it brings back A's quorum (`bringsQuorum`), and refused otherwise.
+ * Whether the rescue of timeline A may restart safekeeper `survivor`, although timeline B depends on it. B (`verdict`) has lost its quorum
+ * and awaits a person's decision. `survivor` has an intact replica of B, or the best one that is left.
+ * - If B could be rescued now, the restart is allowed unless a hollow or empty replica of B could be part of a majority. Such a replica
+ *   could help elect a compute while `survivor` is down, or a compute could be committing on it and `survivor` now.
+ * - If B cannot be rescued now, the decision may never come. So the restart is allowed if it brings back A's quorum (`bringsQuorum`).
  */
 function maySurvivorStop(
   { verdict }: JudgedTimeline,
@@ -147,10 +143,10 @@ function maySurvivorStop(
 }
 
 /**
- * Whether safekeeper `id` may be restarted in a timeline that has lost its quorum, if its replica is hollow (has lost WAL) and another
- * member's replica is intact. The restart is safe in two cases:
- * - No rescue has begun, and this is the only hollow replica. The only danger to commits is this replica's vote in an election, and a
- *   stopped safekeeper does not vote.
+ * Whether the hollow replica on safekeeper `id` may be stopped although the timeline has lost its quorum. Another member must have an
+ * intact replica, and one of these must hold:
+ * - No rescue has begun, and no other replica is hollow. This replica's vote is then the only danger to commits, and a stopped safekeeper
+ *   does not vote.
  * - A rescue is about to replace the intact replica with a seed (a new replica without WAL). By that stage the pageserver has uploaded all
  *   WAL that the rescue keeps.
  */
@@ -233,9 +229,8 @@ export function isSafeWithoutComputes(
 }
 
 /**
- * Whether the repair would replace a sealed replica. The storm brake, which holds back other repairs during a mass failure, lets this
- * repair through, because it is urgent. While the brake is on, a timeline reports `ReplicaSealed` only if a single replica is left and a
- * running compute waits to commit.
+ * Whether the repair would replace a sealed replica. Such a repair is exempt from the storm brake. That is because under the brake, a
+ * timeline reports `ReplicaSealed` only in an urgent case: a single replica is left, and a running compute waits to commit.
  */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;
@@ -269,8 +264,8 @@ export function badReplicas(records: Iterable<JudgedTimeline>, id: SafekeeperId)
 }
 
 /**
- * The repairs that `restore` may make at the next start of safekeeper `id` although they may lose commits, because a person has accepted
- * the loss.
+ * Lists the repairs of safekeeper `id` for which a person has accepted that commits may be lost. `restore` may make these repairs at the
+ * safekeeper's next start.
  */
 export function acceptedLosses(records: Iterable<JudgedTimeline>, id: SafekeeperId): AcceptedRepair[] {
   const all = [...records];

@@ -14,12 +14,11 @@ export function findRestartGroup(records: readonly JudgedTimeline[]): Safekeeper
 }
 
 /**
- * Whether the timeline is known to lose nothing while all safekeepers of `group` are down. Two conditions must hold: the timeline is sealed
- * on each of its members in `group`, and the members without a seal are too few to commit.
+ * Whether the timeline is known to lose nothing while all safekeepers of `group` are down. Two conditions must hold: all its replicas in
+ * `group` are sealed, and its unsealed members are too few to commit.
  *
- * A replica that is bad but not sealed does not qualify, because the restarted pods would wait for each other. Each pod's `restore` needs
- * its peers' answers before it creates the rescue's new replica. A peer that is itself still in `restore` answers for a sealed timeline
- * ("not found"), but not for a timeline of which it has a replica.
+ * Other bad replicas in `group` do not qualify, because the restarted pods would deadlock. In each pod, `restore` waits for its peers to
+ * report on the timeline. A peer that is also still in `restore` does so only if its replica is sealed.
  */
 function isUnaffected(record: JudgedTimeline, group: readonly SafekeeperId[]): boolean {
   const { verdict, isStale } = record;

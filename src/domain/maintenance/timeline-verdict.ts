@@ -56,9 +56,8 @@ export interface TimelineVerdict {
   /** Set if a person has accepted that the repair may lose commits: the id of that decision, which is passed on to `restore`. */
   readonly acceptedLoss?: string | undefined;
   /**
-   * The id of a person's decision to accept lost commits of this timeline. Set for as long as the decision is being carried out, even while
-   * the member to be repaired is unreachable. This is the only decision that the operator may pass to `restore` for this timeline, in the
-   * pod's roster annotation.
+   * The id of a person's decision to accept lost commits, while that decision is being carried out. It stays set even while the member to
+   * be repaired is unreachable. The pod's roster must give `restore` no other decision for this timeline.
    */
   readonly decisionInForce?: string | undefined;
   /**
@@ -133,9 +132,8 @@ export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: S
   if (record.isStale || verdict === undefined) return true;
   const { sets, memberCount, serving, having, unanswered, sealed = [] } = verdict;
   const sound = soundMembers(verdict).filter(isUp);
-  // A safekeeper with a sealed replica, or with no replica, adds nothing to the quorum, so the timeline can do without it. That is true
-  // even if the members are unknown. The exception is a safekeeper without a replica during a change of members, because it may be
-  // receiving its replica right now.
+  // The timeline does not need a safekeeper whose replica is sealed or missing, even if the members are unknown. During a change of
+  // members, however, a missing replica may be arriving right now, so its safekeeper may be needed.
   const hasNone = sets.length === 0 ? !having.includes(id) : sets.length === 1 && !serving.includes(id);
   if (sealed.includes(id) || (hasNone && !unanswered.includes(id))) return false;
   if (sound.length >= memberCount) return false;

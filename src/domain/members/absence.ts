@@ -71,7 +71,7 @@ export function isDisappearing(
   { nowMs, gracePeriodMs }: Grace,
 ): boolean {
   if (replicas.every(({ status }) => status === undefined)) return true;
-  // If replicas remain after the grace period, warn: one safekeeper may have deleted the timeline by mistake.
+  // Replicas that outlast the grace period need a warning, because a single safekeeper may have deleted the timeline by mistake.
   return !isWarned && nowMs - sinceMs < gracePeriodMs;
 }
 
@@ -91,10 +91,10 @@ export interface Whereabouts {
 }
 
 /**
- * Whether the operator may stop tracking a timeline that no safekeeper has. It may in two cases:
+ * Whether the operator may stop tracking a timeline that no safekeeper has. That is allowed in two cases:
  * - The timeline was deleted.
  * - The timeline was never on any of the current safekeepers, and has no SafekeeperTimeline object.
- * A timeline that is missing for any other reason raises an alarm.
+ * Any other missing timeline raises an alarm.
  */
 export function mayForget({ plan, replicas }: Planned, past: Past, where: Whereabouts): boolean {
   const mayHaveIt = ({ id, state, status }: Replica) =>
@@ -138,8 +138,8 @@ export function deletionQuery(
   const isIdle = !isConfigured && left.length > 0 && left.every(({ status }) => status.computes === 0);
   if (deletedOn.length > 0 || !(hasNoMajority || (isIdle && isNewLoss))) return undefined;
   const sinceMs = Math.min(nowMs, firstLossMs(past));
-  // Do not ask about a new timeline. The controller does not list a timeline that is still being created, so such a timeline would look
-  // deleted.
+  // Ask the storage controller only about a timeline that has existed for some time. The controller does not list a timeline that is still
+  // being created, so a new timeline would look deleted.
   const isOld =
     lacking.some((id) => holders.includes(id)) ||
     (past.wasSeen && nowMs - sinceMs >= gracePeriodMs) ||

@@ -75,14 +75,14 @@ export function withTombstones(
   // While no replica responds, take the members from the last known configuration.
   const isConfiguredOn = (id: SafekeeperId) =>
     newest.generation > 0 ? isMember(newest, id) : isConfigured === true && members.includes(id);
-  // A member's response "deleted" may be left over from a migration that once removed this member from the timeline. Consider that
-  // explanation only if exactly one member responds "deleted", and the operator knows the members from an earlier read.
+  // A member may respond "deleted" only because a migration once removed it from the timeline. Assume so only if no other member responds
+  // "deleted", and the members are known from an earlier read.
   const mayBeOld =
     members.length > 0 &&
     readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isConfiguredOn(id)).length === 1;
-  // Find out whether the timeline's members have ever changed, because only then can a safekeeper have been removed from the timeline. A
-  // membership generation above 1 shows a change. Look at the generation that the operator has stored (`baseline`) too, because the
-  // replicas may have been rolled back to an older one. A rescue resets the stored generation, so after a rescue assume a change.
+  // A safekeeper can have been removed only if the members have ever changed, which a generation above 1 shows. Check the baseline's
+  // generation too, because the replicas may have been rolled back. A rescue resets the baseline's generation, so after a rescue assume a
+  // change.
   const hasChanged = Math.max(newest.generation, baseline?.generation ?? 0) > 1 || baseline?.rescue !== undefined;
   const isAddedAgain = (id: SafekeeperId) =>
     hasChanged && newest.newMembers === null && isConfiguredOn(id) && mayBeOld && !holders.includes(id);

@@ -25,13 +25,13 @@ export function knownMembers(
   memberSets: readonly Ids[],
   everybody: Ids | undefined,
 ): Ids | undefined {
-  // `isReported` (every peer has also reported its WAL positions and computes) is not required yet. A peer whose disk is being refilled
-  // reports only which timelines it has, and that is enough to pick one of the known `memberSets`.
+  // To pick one of the known `memberSets`, it is enough to know which peers list the timeline. So do not require `isReported` here: a peer
+  // whose disk is being refilled lists its timelines, but reports no WAL positions or computes.
   if (hasGeneration !== false) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;
-  // A timeline has an odd number of members. So if three of four safekeepers have it, the fourth is no member. Conclude that only if the
-  // three have the same WAL or all have a compute. Without that evidence, one of the three may be a former member, whose replica was left
-  // over from a manual move. The fourth safekeeper may then be the real third member, and have lost acknowledged WAL.
+  // If three of four safekeepers have the timeline, those three are its members, because the number of members is odd. But all three
+  // replicas must be in use (`isInStep`). Otherwise one may be left over from a manual move, and the fourth safekeeper may be a real member
+  // that has lost acknowledged WAL.
   return everybody?.length === 4 && listedBy.length === 3 && isReported && isInStep === true ? listedBy : undefined;
 }

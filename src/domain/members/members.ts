@@ -13,13 +13,13 @@ export interface MemberSources {
   /** All safekeepers of the cluster; undefined while some of them are unknown. */
   readonly cluster: readonly SafekeeperId[] | undefined;
   /**
-   * The members as they were known when a replica last responded. This list is a fallback for the time in which no replica responds. It may
-   * be outdated, but cannot lead to a wrong copy, because there is nothing to copy from during that time.
+   * The last known members, as a fallback while no replica responds. An outdated list cannot cause a wrong copy then, because there is no
+   * replica to copy from.
    */
   readonly lastKnown?: readonly SafekeeperId[];
   /**
-   * Whether a rescue is replacing all replicas. The membership configuration disappears with the old replicas, so the members are then
-   * taken from `lastKnown`, even though replicas respond.
+   * True while a rescue replaces all replicas. The membership configuration disappears with the old replicas, so the members are taken from
+   * `lastKnown` instead.
    */
   readonly isReseeded?: boolean;
   /**
@@ -29,15 +29,9 @@ export interface MemberSources {
   readonly placement?: Placement | undefined;
   /** Whether `spec.replace` says that the safekeeper is gone for good. A rescue does not wait for such a former member. */
   readonly isReplaced?: (id: SafekeeperId) => boolean;
-  /**
-   * The list of members from the last time that every member had a replica. Empty if the operator has never seen every member with a
-   * replica.
-   */
+  /** The members when the timeline was last seen with all its replicas. Empty if the operator has never seen it that way. */
   readonly lastWhole?: readonly SafekeeperId[];
-  /**
-   * Safekeepers that list the timeline now, plus those that have had a replica at some point since the last time that no replica was
-   * missing.
-   */
+  /** Safekeepers that list the timeline now, or have had a replica since the timeline was last seen with all its replicas. */
   readonly listedBy?: readonly SafekeeperId[];
   /** Safekeepers that have not listed their timelines yet. Any of them might have this timeline. */
   readonly unlisted?: readonly SafekeeperId[];
@@ -49,7 +43,7 @@ export interface MemberSources {
   readonly hasMoved?: boolean;
   /** Safekeepers that have responded "deleted". The operator remembers them, because a safekeeper forgets deletions when it restarts. */
   readonly deletedOn?: readonly SafekeeperId[];
-  /** Whether a cluster of only one or two safekeepers may be assumed to be complete. False while peers are still being discovered. */
+  /** Whether to believe that a cluster has only one or two safekeepers. False while discovery may still find more. */
   readonly allowsSmallCluster?: boolean;
 }
 
@@ -73,8 +67,8 @@ export interface Members {
    */
   readonly former?: readonly SafekeeperId[];
   /**
-   * The safekeepers that `spec.replace` names to take the place of members that are still running. Say that 4 is to replace 3. This list
-   * then has 4, and 4 counts as a member whenever 3 does not respond.
+   * The successors that `spec.replace` names for members that are still running. A successor counts as a member whenever the safekeeper
+   * that it is to replace does not respond.
    */
   readonly successors?: readonly SafekeeperId[];
 }

@@ -31,9 +31,9 @@ export function missedMembership(
 }
 
 /**
- * The members that have missed the newest membership configuration. Hollow replicas (those that have lost WAL) are left out on purpose,
- * because sending them the configuration would let them vote. An example is a lost replica that a compute has created again, empty and with
- * generation 0. Computes do that unless they are configured with generations.
+ * Finds the members that should be sent the newest membership configuration, because they have missed it. Hollow replicas are left out:
+ * they have lost WAL, and the configuration would let them vote. For example, a compute that is not configured with generations creates a
+ * lost replica again, empty and with generation 0.
  */
 export function outdatedMembers(
   observation: Observation,

@@ -34,9 +34,8 @@ export interface Migration {
    */
   readonly empty: readonly SafekeeperId[];
   /**
-   * Safekeepers that this change removes from the timeline. They should be reachable during the change, or WAL may be lost. The storage
-   * controller later sends an unreachable one a request to delete the timeline. On that request the safekeeper also deletes the timeline's
-   * WAL in remote storage, which the members still need.
+   * Safekeepers that this change removes from the timeline. If one of them is unreachable during the change, WAL may be lost: the storage
+   * controller later tells it to delete the timeline, and it then also deletes WAL in remote storage that the members still need.
    */
   readonly givenUpBy: readonly SafekeeperId[];
   /** The safekeepers that this change removes from the timeline (`givenUpBy`), and that do not respond now but may return. */
@@ -58,7 +57,7 @@ export interface MigrationInput {
    * - The member has not received the timeline yet: it still responds "deleted", because it was once removed from this timeline.
    */
   readonly isUntouched: (id: SafekeeperId) => boolean;
-  /** Whether a migration blocks the recovery of a lost replica, because too few of the new members are reachable and intact. */
+  /** True if a lost replica cannot be recovered during the running migration, because too few new members are reachable and intact. */
   readonly isStuck: boolean;
   /** Whether a safekeeper may be removed from the timeline: it responds, or is gone for good. */
   readonly mayRemoveMember: (id: SafekeeperId) => boolean;
@@ -132,8 +131,8 @@ export function laggardsOf({ kind, target }: Migration, replicas: readonly Repli
 }
 
 /**
- * The former members whose leftover replicas can be deleted after a finished migration. `givenUpBy` lists the safekeepers that the
- * migration has removed from the timeline. A leftover replica may still be needed, and is left out of the result, in two cases:
+ * Returns the former members whose leftover replicas can be deleted after a finished migration. The candidates (`givenUpBy`) are the
+ * safekeepers that the migration has removed. A leftover replica is kept in two cases:
  * - A current member is unreachable, or has no intact replica.
  * - The leftover replica knows of commits that are not on a majority of the current members.
  */

@@ -40,9 +40,9 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 }
 
 /**
- * The members according to the storage controller, for a rescue that creates all replicas anew. The result is set only if the controller
- * has a newer membership configuration than any replica, because the replicas and the operator may then have missed a migration. It is
- * undefined while a former member may still have a replica (see {@link findFormerHolder}).
+ * Takes the members from the storage controller if the replicas have missed a migration, that is, if the controller has a newer
+ * configuration with other members. This applies only during a rescue that replaces all replicas. Returns undefined in all other cases, and
+ * also while a former member may still have a replica (see {@link findFormerHolder}).
  */
 function placedMembers(
   observation: Observation,

@@ -173,9 +173,8 @@ export function workFor(cause: HandCause): Advice {
 }
 
 /**
- * Returns the advice `text`, in one case with an extra step in front. If a compute streams to other members but is not connected to this
- * safekeeper, the person should first check that the compute's `neon.safekeepers` lists the safekeeper. The check costs nothing, and a
- * restart is useless if the safekeeper is not listed.
+ * Puts "check the compute's `neon.safekeepers`" before the advice `text`, if a compute streams to other members but is not connected to
+ * this safekeeper. The check costs nothing, and a restart is useless if that setting omits the safekeeper.
  */
 export function afterComputeList(cause: HandCause | undefined, text: string): string {
   if (cause?.kind !== 'Stuck' && cause?.kind !== 'BadReplica') return text;

@@ -50,8 +50,8 @@ interface Causes {
   RescueUnderWay: object;
   DisksLost: { readonly isRescuable: boolean };
   /**
-   * The timelines that wait for a decision on a rescue all have the same problem: two different histories of WAL were committed. No disk is
-   * missing, so the usual advice to bring a disk back would not help.
+   * Two different histories of WAL were committed, in every timeline that awaits a decision on a rescue. No disk is missing, so the usual
+   * advice to bring a disk back would not help.
    */
   TwoHistories: { readonly isRescuable: boolean };
   /** Why a rescue cannot begin. */
@@ -67,9 +67,7 @@ interface Causes {
     readonly isDiskExpected: boolean;
   };
   RescueBlocked: Quote;
-  /**
-   * Some rescues are blocked. Used in the cluster's own message, which does not repeat the advice of single timelines.
-   */
+  /** Some rescues are blocked. The cluster's message only points to the command `status`, instead of repeating each timeline's advice. */
   RescuesBlocked: object;
   /**
    * `restore` keeps the safekeepers in `ids` from starting. `mayAwaitComputes` adds the advice to stop the computes, and is set if both of

@@ -22,8 +22,8 @@ export interface LateRescue {
 }
 
 /**
- * The last resort if a rescue fails: a new branch from the data that the pageserver has. If `spec.pageservers` does not name the
- * pageserver, that field has to be set first.
+ * The last resort if a rescue fails: a new branch from the pageserver's data. `PageserverNotNamed` means that a person first has to set
+ * `spec.pageservers`.
  */
 export type LastResort =
   | (NewBranch & { readonly kind: 'Branch'; readonly lsn: Lsn })

@@ -26,7 +26,7 @@ export interface NodeOutage {
     | 'AddNode'
     | 'RemoveFinalizer'
     | 'BringBack';
-  /** The safekeeper that may get a new disk. */
+  /** The one safekeeper that the advice names if it offers a new disk. */
   readonly offered: number;
   readonly newDiskAt: string | undefined;
   readonly heldBy: string | undefined;
@@ -84,8 +84,8 @@ function bringBack(group: readonly NodeOutage[]): Advice {
 function otherHarmlessStep(outage: NodeOutage): Advice {
   const { safekeepers, nodes, signOfLife, remedy, heldBy } = outage;
   const theNodes = nodes.length === 1 ? 'the node' : 'the nodes';
-  // `signOfLife` is evidence that a safekeeper still runs on its unreachable node. If several safekeepers still run, do not advise
-  // switching their nodes off, because that could stop a majority. The text then also omits the evidence, which the status lists anyway.
+  // The node is unreachable, but `signOfLife` shows that its safekeeper still runs. Suggest switching the node off only for a single
+  // safekeeper, because switching off several could stop a majority.
   if (signOfLife !== undefined)
     return {
       text:

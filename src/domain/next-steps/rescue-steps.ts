@@ -31,7 +31,7 @@ interface Causes {
   ReplicaNotLoaded: { readonly restart: PodRestart };
   /** `url` is the storage controller's endpoint that returns the timeline's members. */
   ConfigurationUnknown: { readonly url: string };
-  /** In this cause and in `MembersDiffer`, `members` are the members according to the storage controller. */
+  /** A safekeeper that has left the timeline (`former`) still has a replica. `members` are the storage controller's current members. */
   FormerMemberInTheWay: { readonly members: readonly SafekeeperId[]; readonly former: PodStop };
   FormerMemberUnreachable: { readonly id: SafekeeperId };
   MembersDiffer: { readonly members: readonly SafekeeperId[] };
@@ -45,9 +45,9 @@ interface Causes {
   ShardsDiffer: NewBranch;
   HistoriesJoined: NewBranch;
   /**
-   * After a crash, the pageserver no longer knows the WAL record before its position, so Postgres cannot start there. The rescue has to
-   * write a new record, but has not been able to. If `failure` is set, it says why the write failed. If `failure` is absent, the rescue has
-   * not tried, because a compute is connected.
+   * The rescue has to write a WAL record, but cannot. Postgres needs that record to start, because a crashed pageserver has forgotten the
+   * record before its position. `failure` says why the write failed. It is absent if the rescue has not tried, because a compute is
+   * connected.
    */
   NoPreviousRecord: NewBranch & { readonly timelineId: TimelineId; readonly failure?: string | undefined };
   /**
@@ -61,8 +61,8 @@ interface Causes {
   /** `fencing: Never` forbids the copy to safekeeper `id` while a compute is connected. */
   FenceForbidden: { readonly id: SafekeeperId };
   /**
-   * A person has to remove the seal on safekeeper `id`. If a compute that is trying to connect has to be stopped first, `waitingCompute` is
-   * the id of its timeline.
+   * A person has to remove the seal on safekeeper `id`. `waitingCompute` is the timeline's id, and is set if a compute that is trying to
+   * connect could then create an empty replica that blocks the rescue.
    */
   SealInTheWay: {
     readonly id: SafekeeperId;
@@ -72,7 +72,7 @@ interface Causes {
   };
   DirectoryInTheWay: {
     readonly own: PodStop;
-    /** All safekeepers, including `own`, on which a person may move this timeline's directory away in one go. */
+    /** The safekeepers on which the advice says to move the timeline's directory away: `own`, and any others with the same problem. */
     readonly alike: readonly PodStop[];
     /** Set if a compute has to be stopped before the directory is moved away. Otherwise that compute would create the replica again. */
     readonly compute: { readonly timelineId: TimelineId; readonly writes: boolean } | undefined;

@@ -41,8 +41,8 @@ export interface PodRestart extends PodStop {
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
   /**
-   * The command that removes the timeline's seal in the running pod. Set if deleting the pod has long been refused on the ground
-   * that the pod's data would be deleted too.
+   * The command that removes the timeline's seal without a restart. Set if the restart has been refused for a long time because the pod's
+   * data would be deleted with the pod.
    */
   readonly liftsSeal?: Action | undefined;
 }
@@ -53,8 +53,8 @@ export interface Deadlock {
 }
 
 /**
- * Whether a deadlock between repairs cannot be ended by restarting all pods together (`repair --all`), because the operator never restarts
- * one of the pods. For example, it never deletes a pod that no controller would create again.
+ * True if deadlocked repairs involve a pod that the operator never restarts, such as one that no controller would create again. Restarting
+ * all pods together (`repair --all`) then cannot end the deadlock.
  */
 export function isUnmanaged(deadlock: Deadlock | undefined): boolean {
   return deadlock?.refusalOfAll?.reason === 'NoController' || deadlock?.refusalOfAll?.reason === 'Unmanaged';
