@@ -64,9 +64,9 @@ export function fenceTerm(highest: Term, wallTimeMs: number): Term {
 }
 
 /**
- * Whether the term `value` was set by a recovery's fence, at some time after a replica had the term `earlier`. A fence's term is recognized
- * by being a multiple of `TERMS_PER_SECOND`. A compute never has a fence's term, because its election raises the term further. The rare
- * fence whose term was not derived from the time of day is not recognized.
+ * Whether `value` is the term of a fence that a recovery raised after the term `earlier`. A fence's term is derived from the time of day,
+ * and is recognized by being a multiple of `TERMS_PER_SECOND`. A compute never has a fence's term, because its election raises the term
+ * further. The rare fence whose term was not derived from the time of day is not recognized.
  */
 export function isFenceSince(value: Term, earlier: Term): boolean {
   return value % TERMS_PER_SECOND === 0n && value >= earlier + TERMS_PER_SECOND;

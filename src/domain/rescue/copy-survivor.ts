@@ -95,10 +95,9 @@ function copyFromQuorum(
 }
 
 /**
- * Removes a *rival*: a replica with another history, whose WAL would win an election against the intact replicas. This function handles
- * only a rival that has a higher membership generation than an intact replica. Such a rival is harmless for now, because the different
- * generation keeps it out of the intact replicas' elections. But the next recovery (`planRecovery`) would raise them to the rival's
- * generation, and the rival could then win.
+ * Removes a *rival* that has a higher membership generation than an intact replica. A rival is a replica with another history, whose WAL
+ * would win an election against the intact replicas. For now, the different generation keeps the rival out of their elections. But the next
+ * recovery would raise the intact replicas to the rival's generation, and the rival could then win.
  */
 function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const isRivalOf = (replica: Replica, witness: Witness) =>
@@ -109,9 +108,9 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 }
 
 /**
- * Asks a person to move away a replica whose history the rescue has given up. This is needed only if the operator cannot restart the pod
- * with `restore`, so that a person has to run `restore` by hand. A `restore` that is run by hand does not know of the rescue, and refuses
- * to repair anything while a peer still has the history that was given up.
+ * Asks a person to move away a replica whose history the rescue has given up, because that replica would block the repair of other members.
+ * This concerns only safekeepers on which a person has to run `restore` by hand. Such a run does not know of the rescue, and refuses to
+ * repair anything while a peer still has the other history.
  */
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;

@@ -44,20 +44,21 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
   // If a compute has overwritten known WAL (`replacedBytes`), the baseline already describes that compute's new history. `followed` lists
-  // the replicas that have the new history. Say that their last WAL is from term 7. The compute of term 7 is then not suspected of writing
-  // a wrong history. So `contradicts` below ignores every replica whose last WAL is from term 7, even one that has the old history.
+  // the replicas that have the new history. A term that wrote their last WAL is not suspect. So `contradicts` below ignores every replica
+  // that ends in such a term, even one that has the old history.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
-  // `hasReturned` detects that the pageserver has gone back to a history that a compute had replaced. That can happen after a crash of the
-  // pageserver, if an old disk still has the replaced history.
+  // Find out whether the pageserver has gone back to an old history, which a compute had already replaced with a new one. That can happen
+  // after a crash of the pageserver, if an old disk still has the old history.
   const reaching = logs.filter((log) => pageserver.kind === 'Position' && reachesPageserver(log, pageserver));
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // Say that a compute replaced history A with history B, and that the pageserver has since gone back to A (`hasReturned`). No pageserver
-  // reads the WAL of B any more, so normally return the term of the compute that wrote B. But a further compute may have started on the
-  // disks that have A, and written past the pageserver's position. LSNs do not reveal that compute. So first look for a replica that
-  // reaches the pageserver's position with different WAL (`unheeded`), and return its term instead.
+  // If the pageserver has gone back to the old history (`hasReturned`), nobody reads the new history any more. So report the compute that
+  // wrote the new history.
+  //
+  // But yet another compute may have started on the old disks, and written past the pageserver's position. It shows only in a replica whose
+  // WAL differs from the pageserver's (`unheeded`). If there is such a replica, report its compute instead.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -77,13 +78,14 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Detects a compute that has started on outdated replicas, and whose term does not give it away, because another compute had the same term.
- * The sign is that the compute streams to a replica (`log`) whose WAL differs from the pageserver's. Two computes can get the same term in
- * two ways:
- * - The replica is from before the last rescue, and another compute has got the same term on the replicas that this rescue created.
- * - Rolled-back disks have forgotten their votes, and have elected a second compute in the baseline's term. But the compute that streams to
- *   such a disk may also be the first one, which has the right history. So in this case, every replica that is being streamed to in this
- *   term must differ from the pageserver.
+ * Detects a compute that has started on outdated replicas, and has got the same term as another compute. The term then reveals nothing.
+ * Instead, the sign is that the compute streams to a replica (`log`) whose WAL differs from the pageserver's.
+ *
+ * A term can be used twice in two ways:
+ * - One compute was elected on replicas from before the last rescue, and the other on the replicas that the rescue created.
+ * - Rolled-back disks have forgotten their votes, and have elected a second compute in the baseline's term. The first compute, which has
+ *   the right history, may stream to such a disk too. So a compute is suspected only if all replicas that it streams to differ from the
+ *   pageserver.
  */
 function streamsOtherWal({ baseline, replicas }: Evidence, log: ReplicaStatus): boolean {
   const isWritten = (each: ReplicaStatus) => each.compute === 'Streaming' && each.term === log.lastLogTerm;
@@ -94,12 +96,15 @@ function streamsOtherWal({ baseline, replicas }: Evidence, log: ReplicaStatus): 
 }
 
 /**
- * The term of a compute that was elected by outdated replicas which have been lost since. A running compute writes its term history to
- * every replica that it reaches, even to an empty one, so the election still shows there.
+ * The term of a compute that was elected by outdated replicas which have been lost since. The election still shows, because a running
+ * compute writes its term history to every replica that it reaches, even to an empty one.
  *
- * Say that the baseline has commits up to 0/400 in term 5. A replica's term history says that term 6 began at 0/300, and no replica's WAL
- * reaches 0/300. The replicas that elected the compute of term 6 then ended at 0/300, so they lacked commits. And they are gone, because no
- * remaining replica reaches 0/300. The first entry of a term history is ignored, because it only marks where the timeline's WAL begins.
+ * A term begins where the WAL of its voters ended. So look for a term that is newer than the baseline's, and whose start meets two
+ * conditions:
+ * - It lies before the end of the baseline's commits, so the voters were outdated.
+ * - No remaining replica reaches it, so the voters are lost.
+ *
+ * The first entry of a term history is ignored, because it only marks where the timeline's WAL begins.
  */
 function termFromLostVoters({ baseline, replicas }: Evidence): Term | undefined {
   if (baseline === undefined) return undefined;
@@ -123,10 +128,10 @@ export function mayBeForeign({ replicas }: Evidence, replica: Replica, foreignTe
 }
 
 /**
- * Whether the *foreign* compute, which started on outdated replicas in `foreignTerm`, would go on writing to copies of this replica. Say
- * that this replica's last WAL is from term 5. Rolled-back disks have forgotten their votes, and elected the foreign compute in term 5 too.
- * If the copies now elected the foreign compute, it would mistake their WAL of term 5 for its own, and append its different history to that
- * WAL. Seeds are not in this danger, because their term history never names `foreignTerm`.
+ * Whether copies of this replica could be corrupted by the *foreign* compute, which started on outdated replicas in `foreignTerm`. The
+ * danger arises if the replica's last WAL has the same term. That is possible, because rolled-back disks forget their votes, and can elect
+ * a second compute in a term. The foreign compute would mistake the copied WAL for its own, and append its different history to it. New,
+ * empty replicas (seeds) are safe, because their term history never names `foreignTerm`.
  */
 export function invitesForeignCompute({ lastLogTerm }: ReplicaStatus, foreignTerm: Term | undefined): boolean {
   return lastLogTerm === foreignTerm;
@@ -142,8 +147,8 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
     const { kind, sharedLsn = INVALID_LSN } = baseline === undefined ? {} : relate(baseline, log);
     const electedLsn = log.termHistory?.find(({ term }) => term === foreignTerm)?.lsn ?? log.flushLsn;
     // Count the bytes from the LSN at which the replica diverges from the baseline (`sharedLsn`). If that LSN is not known, count from the
-    // LSN at which the compute's term began. The count may then be too low, because the same compute may also have written in earlier
-    // terms: it gets a new term after each fence.
+    // start of the compute's term. That can give too few bytes: a compute gets a new term after each fence, so it may have written in
+    // earlier terms too.
     const fromLsn = kind === 'Other' && sharedLsn !== INVALID_LSN ? log.timelineStartLsn : electedLsn;
     return minLsn(log.commitLsn, log.flushLsn) - maxLsn(fromLsn, sharedLsn);
   };
@@ -164,9 +169,9 @@ export function knownForeignTerm(input: Evidence, planned: Term | undefined): Te
 }
 
 /**
- * Whether the compute of `term`, which was suspected of having started on outdated replicas, has turned out to write the right history.
- * That is the case if the pageserver has read WAL of that term. If the suspicion comes from a conflict or from the last rescue
- * (`doubtedTerm`), it is also enough that the term belongs to the history that the rescue keeps.
+ * Whether the compute of `term` is cleared of the suspicion that it started on outdated replicas. It is cleared once the pageserver has
+ * read WAL of that term. For `doubtedTerm` there is a second way: a replica has all of the history that the rescue keeps, and WAL of that
+ * term or a later one.
  */
 function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, term: Term): boolean {
   const logs = replicas.flatMap(({ status }) => status ?? []);
@@ -176,15 +181,14 @@ function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, ter
 }
 
 /**
- * Whether the pageserver's WAL differs from this log in a part that is newer than the baseline. WAL is newer than the baseline if it lies
- * after the baseline's end, or if it was written in a later term than the baseline's.
+ * Whether the replica (`log`) differs from the pageserver in WAL that is newer than the baseline. WAL counts as newer if it lies after the
+ * baseline's end, or if it was written in a later term than the baseline's.
  */
 function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   const { termHistory = [], sharedCommit } = log;
   const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
-  // A difference after the baseline's end counts only if the log contains the baseline's whole history. A log with only a part of that
-  // history may end in uncommitted WAL that a later term has replaced. Such WAL differs from the pageserver's too, but is no sign of a new
-  // compute.
+  // A difference after the baseline's end counts only if the replica has the baseline's whole history. Otherwise the replica may simply end
+  // in uncommitted WAL that a later term has replaced. Such WAL differs from the pageserver's too, but is no sign of a new compute.
   const isAfter =
     baseline !== undefined &&
     relate(baseline, log).kind === 'Extension' &&
@@ -220,8 +224,8 @@ function endsBeforePageserver(input: Evidence, log: ReplicaStatus): boolean {
   if (isComputeProven(log)) return false;
   const { compute, term, lastLogTerm, peerHorizonLsn, flushLsn } = log;
   const { pageserver, ingested, replicas, memory, nowMs } = input;
-  // A replica is also behind the pageserver while a healthy compute is still sending the replica its missing WAL. Rule that case out by the
-  // replica's `peer_horizon_lsn`: a healthy compute has set it to an LSN after the end of the replica's WAL.
+  // Do not suspect a healthy compute that is still sending the replica its missing WAL. Such a compute has set the replica's
+  // `peer_horizon_lsn` to an LSN after the end of the replica's WAL.
   const isLevel = compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn <= flushLsn;
   if (pageserver.kind !== 'Position' || !isLevel) return false;
   // Prefer the pageserver's position from before the replicas were read. On a busy timeline, a position that was read later can be ahead of

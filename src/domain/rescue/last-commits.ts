@@ -5,9 +5,9 @@ import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.t
 // Decides whether there may have been commits after the operator last read the replicas ("The last commits" in docs/internals/rescue.md).
 // The baseline is always older than the loss, so a plan that keeps all commits in the baseline may still lose later commits.
 
-/** The last read in which the operator saw a quorum of the replicas and no writing compute. */
+/** The last time that the operator saw the timeline idle: a quorum of the replicas responded, and no compute was writing. */
 export interface Rest {
-  /** Wall time of that read. */
+  /** Wall time at which the operator saw the timeline idle. */
   readonly atMs: number;
   readonly endLsn: Lsn;
 }

@@ -21,8 +21,8 @@ import { plant } from './planting.ts';
 // What a rescue with seeds does when it finds WAL that was unknown when the rescue was planned.
 
 /**
- * Moves to the phase `Resuming` if a compute was elected on the seeds. Before that move, the rescue creates a seed on each member that it
- * has excluded. The exclusion has left a tombstone on such a member, so neither the compute nor a recovery could create a replica there.
+ * Moves the rescue to the phase `Resuming` if a compute was elected on the seeds (the new, empty replicas). First, each member that the
+ * rescue has excluded gets a seed. Such a member has a tombstone, so neither the compute nor a recovery could create its replica later.
  */
 export function followCompute(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas } = scene;
@@ -36,10 +36,10 @@ export function followCompute(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Whether a compute was elected on the replica, but then failed to start. The signs are that the replica has no WAL, and that either the
- * compute is gone or Postgres cannot start at the pageserver's position. The rescue then goes on searching remote storage for WAL, and
- * replaces the replica. The result is always false in a pod with `restore`, because `restore` refuses to create a seed once a compute has
- * been elected.
+ * Whether a compute was elected on the replica, but then failed to start, so that the rescue may replace the replica. The signs are that
+ * the replica has no WAL, and that either the compute is gone or Postgres cannot start at the pageserver's position.
+ *
+ * Always false in a pod with `restore`, because `restore` refuses to replace a seed on which a compute was elected.
  */
 function hasFailedStart({ input, rescue, position }: Scene, { id, status }: Holder): boolean {
   const isEmpty = !hasWal(status) && status.termHistory?.every(({ lsn }) => lsn === rescue.lsn) === true;
@@ -56,8 +56,8 @@ function hasFailedStart({ input, rescue, position }: Scene, { id, status }: Hold
 function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): RescueStep | undefined {
   const { lsn, term } = rescue;
   const [first] = elected;
-  // Do not treat a seed as left over from an earlier rescue if a term in its term history begins after the seed's LSN. Such a term belongs
-  // to a running compute, which still has WAL to send.
+  // Erase an election only if it is left over from an earlier rescue. It is not left over if its term begins after the seed's LSN: the
+  // compute that won it is then still running, and has WAL to send.
   const areLeftOver = elected.every(
     ({ status }) =>
       !hasWal(status) && status.termHistory?.every((each) => each.lsn === lsn && each.term <= term) === true,
@@ -100,8 +100,8 @@ function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: Replic
 
 /**
  * Handles a replica that has more WAL than the plan knew of:
- * - If `restore` has put back an outdated replica from quarantine, the pageserver reads that replica's WAL. No new decision is needed,
- *   because the rescue then keeps more WAL than the person agreed to.
+ * - If `restore` has put the replica back from quarantine, and it still lacks known commits, the pageserver reads its WAL. The rescue then
+ *   loses less than the person agreed to, so no new decision is needed.
  * - If an up-to-date disk has come back, or a compute has sent a replica its missing WAL, the rescue is abandoned, so that a better plan
  *   can be made.
  */
@@ -111,9 +111,9 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // The plan assumes that the compute of `foreignTerm` started on outdated replicas, but that may be wrong. If the pageserver's position
-  // advances, the pageserver accepts that compute's WAL after all, so abandon the rescue. An advance does not count if the pageserver has
-  // merely read the WAL of the rescue's source replica.
+  // Abandon the rescue if the pageserver has begun to read the WAL of the compute in `foreignTerm`. The plan assumed that this compute had
+  // started on outdated replicas, and that the pageserver would reject its WAL. The sign of such reading is that the pageserver's position
+  // has advanced, other than by reading the replica that the rescue chose for it (`source`).
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isAccepted = ({ status }: Holder) =>
     status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested);
@@ -125,8 +125,8 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
     each.status.lastLogTerm !== foreignTerm &&
     (each.status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) || !isBetter(each)) &&
     mayBeRead(each.status, position);
-  // Let the pageserver read a damaged replica last, because the pageserver may get stuck at a damaged WAL record. So `feedsFirst` below
-  // accepts a damaged replica only once the pageserver has reached both `keepLsn` and that replica's commit position.
+  // Let the pageserver read a damaged replica last, because it may get stuck at a damaged WAL record. Wait until it has read all WAL that
+  // the rescue has promised to keep (`keepLsn`), and has reached the damaged replica's commit position.
   const mayStopPageserver = ({ id, status }: Holder) =>
     input.replicas.some((each) => each.id === id && each.state === 'Damaged') &&
     position.lowestLsn < maxLsn(status.commitLsn, keepLsn);
@@ -146,10 +146,11 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Makes the pageserver read a replica's WAL even though a compute was just elected on that replica. Such an election can happen when
- * `restore` puts a replica back from quarantine. If the rescue has already created a seed on another member, the replica and the seed form
- * a majority. They can then elect a waiting compute before the operator has seen the replica. As long as that compute has committed
- * nothing, the replica's WAL up to the start of the compute's term is still usable.
+ * Makes the pageserver read a replica that `restore` has put back from quarantine, even though a compute was just elected on it. As long as
+ * that compute has committed nothing, the replica's WAL from before the election is still usable.
+ *
+ * Such an election can happen before the operator has even seen the replica: together with a seed (an empty replica) on another member, the
+ * replica forms a majority.
  */
 function feedAfterElection({ input, rescue, position, replicas }: Scene, fedLsn: Lsn): RescueStep | undefined {
   const { baseline, managed } = input;
@@ -175,9 +176,9 @@ function mayBeRead(status: ReplicaStatus, position: Scene['position']): boolean 
 }
 
 /**
- * Returns a refusal in place of `step` if that step would restart a pod in vain. The restart is meant to make `restore` create an empty
- * replica (a seed), but `restore` refuses while another member has WAL after the seed's LSN. The pageserver cannot read that WAL first: if
- * it could, `followNewWal` would already have arranged that.
+ * Returns a refusal in place of `step` if `step` would restart a pod in vain. The restart is meant to make `restore` create an empty
+ * replica (a seed), but `restore` refuses while another member has WAL after the seed's LSN. Letting the pageserver read that WAL first is
+ * no way out, because `followNewWal` has already done so wherever it is possible.
  */
 export function unlessRefusedByRestore({ input, replicas }: Scene, step: RescueStep): RescueStep {
   if (step.kind !== 'Restart' || step.seed === undefined) return step;

@@ -37,11 +37,13 @@ export function identify(
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
   // Keep the earlier id if the only change is that this plan keeps more WAL. To check that, hash this plan with the earlier `keepLsn`, and
-  // see whether the earlier id comes out. The hash also needs the earlier plan's number of lost bytes, which has to be guessed. Say that
-  // the earlier plan kept WAL up to 0/300, and this one keeps WAL up to 0/400. Try three cases:
-  // - The WAL from 0/300 to 0/400 is new commits. The earlier plan lost as many bytes as this one.
-  // - That WAL was lost, and has turned up again. The earlier plan's loss began at 0/300.
-  // - That WAL is partly both. The earlier plan lost the WAL from 0/300 to the baseline's end, and the rest is new commits.
+  // see whether the earlier id comes out.
+  //
+  // The hash also includes the size of the loss, and the earlier size is not stored. It depends on where the additional WAL came from, so
+  // try all three possibilities:
+  // - The WAL is new commits. The earlier plan then lost as many bytes as this one.
+  // - The WAL was lost, and has turned up again. The earlier loss then included it.
+  // - The WAL is partly both. The earlier loss then included the part up to the baseline's end.
   const lostUpTo = (committedLsn: Lsn) => lostBytesOf({ ...plan, lsn: earlier.keepLsn, committedLsn });
   const lostBefore = [lostBytes, lostUpTo(plan.committedLsn)];
   if (baseline !== undefined && plan.committedLsn <= plan.lsn) lostBefore.push(lostUpTo(baseline.endLsn));
@@ -54,8 +56,8 @@ export function identify(
 }
 
 /**
- * The version of the plan from which the plan's id is computed. It leaves out a loss that grows with every commit. Otherwise the id would
- * change all the time, and no decision would ever match it.
+ * Returns the plan as it is hashed into its id: without the size of the loss, if that size may still be growing. Otherwise the id would
+ * change with every commit, and a person's decision would never match it.
  */
 export function withoutGrowingLoss(
   plan: Draft,
@@ -67,8 +69,8 @@ export function withoutGrowingLoss(
   // rescue cannot use, or writing WAL that only some shards read.
   if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' || refusal === 'HistoriesJoined')
     return { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
-  // If the baseline describes the history of a compute that started on outdated replicas, `committedLsn` grows with each commit of that
-  // compute. The plan gives up all those commits anyway.
+  // Leave `committedLsn` out of the plan's id if the baseline follows a compute that started on outdated replicas. That LSN then grows with
+  // each commit of the compute, and the plan gives up all those commits anyway.
   const followsForeign = baseline?.replacedBytes !== undefined && plan.foreignTerm === baseline.term;
   return followsForeign ? { ...plan, committedLsn: INVALID_LSN } : plan;
 }

@@ -40,10 +40,10 @@ const RESCUED: ReadonlySet<string> = new Set([
 
 /**
  * Whether the timeline needs a rescue: too few intact replicas are reachable for an ordinary recovery, and at least one replica is known to
- * be lost or bad.
+ * be lost or bad, not merely unreachable.
  *
- * Members that are merely unreachable call for no rescue, with one exception. The stored plan (`earlier`) may name a compute that started
- * on outdated replicas (`foreignTerm`). The timeline then keeps its plan, because the operator would otherwise forget that compute.
+ * The second condition is dropped if the stored plan (`earlier`) names a compute that started on outdated replicas. Without a plan, the
+ * operator would forget that compute.
  */
 export function needsRescue({ plan, members, replicas }: Planned, earlier?: EarlierPlan): boolean {
   return (
@@ -149,17 +149,17 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
     status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? knownCommit(status) : [],
   );
   const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
-  // If a compute has replaced known WAL, count only the commits of the new history. The replaced commits are counted in `replacedBytes`.
-  // The result is at least the new history's start, because the WAL before that LSN was committed. The replicas may report less if they
-  // have forgotten their commit position in a crash.
+  // If a compute has overwritten known WAL, consider only the commits of its new history. The plan reports the overwritten commits
+  // separately (`replacedBytes`). All WAL before the new history's start was committed, even if the replicas report a lower commit position
+  // after a crash.
   if (baseline?.replacedBytes !== undefined) return maxLsn(ofReplicas, baseline.startLsn);
   const { pageserverLsn = INVALID_LSN, committedLsn = INVALID_LSN } = earlier ?? {};
   const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;
   const branchPoints = branchesBeyond(pageserver, ofReplicas).map(({ lsn }) => lsn);
   const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
   const recordedLsn = isForeignCommit(input, earlier) ? INVALID_LSN : input.committedLsn;
-  // Count the position of the furthest shard as well. WAL that only some shards have is lost, unless the other shards can still read it
-  // from somewhere.
+  // If the shards are at different positions, count the furthest position as committed too. The plan then shows the WAL that only some
+  // shards have as lost, unless the other shards can still read it from somewhere.
   const isUneven = pageserver.kind === 'Position' && pageserver.lowestLsn < pageserver.highestLsn;
   const aheadLsn = isUneven ? pageserver.highestLsn : INVALID_LSN;
   return [recordedLsn, committedLsn, lost, aheadLsn, ...branchPoints].reduce(maxLsn, ofReplicas);
@@ -176,9 +176,10 @@ function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: Earli
 }
 
 /**
- * The branches that are lost under this plan. The branches that the earlier plan listed as lost stay listed in two cases:
+ * The branches that are lost because they begin after `lsn`, where the timeline goes on. In two cases, the result also includes the lost
+ * branches of the earlier plan:
  * - The pageserver reports no position, so the operator cannot list the branches again.
- * - A compute has replaced known WAL. Once new WAL has passed a branch point, only the earlier plan shows that the branch is lost.
+ * - A compute has overwritten known WAL. Its new WAL may have grown past a branch point, so that a lost branch no longer looks lost.
  */
 function lostBranchesOf({ pageserver, baseline }: RescueInput, lsn: Lsn, earlier: EarlierPlan | undefined) {
   const isKept = baseline?.replacedBytes !== undefined || pageserver.kind !== 'Position';

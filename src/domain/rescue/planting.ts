@@ -32,10 +32,9 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
 /**
  * Gives the members their seeds (new, empty replicas) in the given order. Returns the next step, or undefined once every member has a seed.
  *
- * There is one exception to the order. Say that safekeepers 1 and 2 have replicas, and safekeeper 3 has neither a replica nor a seal. The
- * next step would restart the pod of safekeeper 1, which has all WAL up to the seeds' position. Safekeeper 3 then gets its seed first.
- * Otherwise a compute could create an empty replica on safekeeper 3 during the restart, and be elected by 2 and 3, without the WAL of
- * safekeeper 1.
+ * A member with neither a replica nor a seal skips ahead if the next step would restart a pod that has all WAL up to the seeds' position.
+ * Otherwise a compute could create an empty replica on that member during the restart. The empty replica and the third member could then
+ * elect the compute without the WAL of the restarting pod.
  */
 export function nextPlanting(scene: Scene, order: readonly Present[]): RescueStep | undefined {
   const { input, replicas, seed } = scene;
@@ -65,15 +64,11 @@ export function inAnyOrder(scene: Scene): { readonly seedsOn?: readonly Safekeep
 }
 
 /**
- * The next step that keeps a compute from being elected before all of the rescue's new replicas (seeds) are ready. There are two such
- * steps:
- * - Remove an outdated replica, if the operator cannot restart its pod with `restore`. A majority of outdated replicas could elect a
- *   compute.
- * - Exclude a member that has neither a replica nor a seal. The exclusion leaves a tombstone, so that no compute can create an empty
- *   replica there. That replica would form a majority with the first replica that the rescue creates on another member.
- *
- * A member is excluded only in a timeline without generations. In addition, another member must be excluded already, or the rescue must be
- * in a phase in which a temporary replica (a relay) may serve WAL from remote storage.
+ * The next step that keeps a compute from being elected before all of the rescue's new replicas (seeds) are ready:
+ * - Remove an outdated replica, because a majority of outdated replicas could elect a compute. This step is for pods that the operator
+ *   cannot restart with `restore`.
+ * - Exclude a member that has neither a replica nor a seal. Otherwise a compute could create an empty replica there, which would form a
+ *   majority with the rescue's first replica. The exclusion's tombstone prevents that. `mustClose` below says when this step is needed.
  */
 export function keepComputesAway(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas, seed } = scene;
@@ -90,9 +85,9 @@ export function keepComputesAway(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Deletes an empty replica at the pageserver's position, so that the rescue does not skip its search of remote storage. When `restore` has
- * searched and found no WAL, it leaves just such an empty replica. So one that a compute or an earlier rescue has left would look as if the
- * search were done. The replica is not deleted if a connected compute could start on it.
+ * Deletes an empty replica that a compute or an earlier rescue has left at the pageserver's position. `restore` creates just such a replica
+ * when it has searched remote storage and found no WAL. So the rescue would assume that its search is done, and skip it. The replica is not
+ * deleted if a connected compute could start on it.
  */
 export function clearForProbe({ rescue, replicas, position }: Scene): RescueStep | undefined {
   if (!rescue.readsPartialSegments) return undefined;

@@ -29,9 +29,9 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
   const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
-  // Refuse if a gap separates the pageserver from a replica's usable WAL. Say that the plan keeps the WAL up to 0/300, and a replica has
-  // WAL only from 0/400 to 0/500. There is no refusal if remote storage can supply the WAL that the plan lacks. But remote storage cannot
-  // fill the gap if a compute that started on outdated replicas has overwritten a segment there (`isMixed`).
+  // Refuse if a replica has usable WAL that the pageserver cannot get to. For example, the plan keeps the WAL up to 0/300, and a replica
+  // has WAL only from 0/400 on. WAL in remote storage can fill such a gap, unless a compute that started on outdated replicas has
+  // overwritten a segment there (`isMixed`).
   const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
   const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
   if (

@@ -38,12 +38,11 @@ interface Evidence {
 
 /**
  * Whether the WAL in remote storage may belong to a different history than the pageserver's WAL, which ends at `position`. The file name of
- * a whole segment has no term, so the name does not show which history the segment belongs to. Another history is therefore assumed in
- * three cases:
+ * a whole segment does not show its history, because the name has no term. So the result is true on any of these signs:
  * - Known WAL was replaced or given up.
- * - A compute that started on outdated replicas has filled the segment that contains the pageserver's position. The upload of that segment
- *   has overwritten the original in remote storage.
- * - A shard may have another history than the first shard, which is the only one that remote WAL can be compared with.
+ * - A compute that started on outdated replicas has filled the segment that contains `position`. The upload of that segment has overwritten
+ *   the original in remote storage.
+ * - The pageserver's shards may have different histories. The WAL in remote storage can be compared only with the first shard.
  */
 export function isRemoteWalForeign(
   { baseline, replicas, pageserver }: Evidence,
@@ -55,12 +54,11 @@ export function isRemoteWalForeign(
 }
 
 /**
- * The stored fingerprint that the WAL in remote storage, from `startLsn` to `endLsn`, has to match; undefined if there is none. Only a
- * fingerprint that ends after the pageserver's `position` is returned.
+ * The baseline's fingerprint, if it can be used to check the WAL that remote storage has from `startLsn` to `endLsn`. For that, the
+ * fingerprint must lie within this range, and end after the pageserver's `position`.
  *
- * Say that the volumes were rolled back to 0/300 unnoticed, and that the operator has since seen a new history up to 0/400. Remote storage
- * still has the old history. If the pageserver is at 0/200, its last commit is in both histories, so comparing that commit reveals nothing.
- * Only the fingerprint at 0/400 shows that the WAL in remote storage differs from the commits that the operator has seen.
+ * The check is needed after the volumes were rolled back unnoticed. Remote storage then has the old history, and the baseline has the new
+ * one. If the two diverge only after the pageserver's position, comparing the pageserver's last commit reveals nothing.
  */
 export function fingerprintToMatch(
   baseline: Baseline | undefined,
@@ -80,12 +78,13 @@ interface Leaving {
 }
 
 /**
- * Where the WAL ends that the rescue gives up, but that stays in remote storage; 0 if there is none. The result is stored in the baseline
- * (`replacedEndLsn`), so that later rescues do not use this WAL. The baseline's own `endLsn` would not do, because this WAL may reach
- * further. There are two kinds of such WAL:
+ * The end of the WAL that the rescue gives up, but leaves in remote storage; 0 if there is none. The operator stores this LSN in the
+ * baseline (`replacedEndLsn`), so that later rescues do not use that WAL. It may lie after the baseline's own end.
+ *
+ * Two kinds of WAL in remote storage are given up:
  * - WAL that is not proven to continue the pageserver's WAL.
- * - WAL of a compute that started on outdated replicas. It counts as soon as a plan names that compute, even before the rescue begins. Only
- *   the compute's replicas show how much was uploaded, and they may be lost before a rescue searches remote storage.
+ * - WAL of a compute that started on outdated replicas. Only those replicas show how much of it was uploaded, and they may be lost at any
+ *   time. So its end is stored as soon as the rescue is planned.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
   if (rescue === undefined || !['Planned', 'Uploading', 'Seeding', 'Copying'].includes(rescue.phase))

@@ -113,7 +113,10 @@ export interface RescuePlan {
   readonly committedLsn: Lsn;
   /** The pageserver's position; undefined if no pageserver was asked. */
   readonly pageserverLsn: Lsn | undefined;
-  /** Where the whole segments in remote storage end, if they reach further than every replica. See {@link RescueInput.remoteLsn}. */
+  /**
+   * The LSN at which the last whole segment in remote storage ends. 0 if the rescue expects no further WAL from whole segments. Undefined
+   * if no safekeeper could check remote storage.
+   */
   readonly remoteLsn: Lsn | undefined;
   /** The end of WAL in remote storage that the rescue does not use, because it is not proven to continue the pageserver's WAL. */
   readonly unusedRemoteLsn: Lsn | undefined;

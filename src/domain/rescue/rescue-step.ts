@@ -167,10 +167,10 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 
 /**
  * Returns the step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to make the pageserver upload. Returns
- * undefined while that upload is still going on, which is judged by `step`, the rescue's next step otherwise.
+ * undefined if `step`, the step that the rescue would take otherwise, is still part of that upload.
  *
- * A wait for the pageserver to read WAL from remote storage also counts as part of the upload. The reason is that an operator which
- * restarts in the middle of an upload repeats that wait before it continues the upload.
+ * Waiting for the pageserver to read WAL from remote storage counts as part of the upload. An operator that restarts in the middle of an
+ * upload goes through that wait again.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =

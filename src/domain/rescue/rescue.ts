@@ -41,9 +41,8 @@ export interface SurvivorFacts extends CommonFacts {
   readonly way: 'Survivor';
   readonly survivor: SafekeeperId;
   /**
-   * Set if the rescue has changed its method (`copyInstead`). It first meant to let the pageserver read a remaining replica, and then to
-   * create empty replicas (seeds). Now it copies that remaining replica instead. The value keeps the fields that the rescue had before the
-   * change.
+   * Set if the rescue began with a plan to create empty replicas (seeds), and then switched to copying a remaining replica (`copyInstead`).
+   * The value keeps the fields that the rescue had before the switch.
    */
   readonly detour: Detour | undefined;
 }
@@ -90,7 +89,7 @@ export interface PageserverFacts extends CommonFacts, SeedPlan {
    * delete the last replica that has the configuration.
    */
   readonly generation: Generation;
-  /** What is known of a running compute; undefined while none has connected to a seed. */
+  /** How far the rescue has got with a compute that is running on this timeline. Undefined while no compute has connected to a seed. */
   readonly compute: ComputeState | undefined;
   /**
    * Whether the last WAL records before `lsn` change no data. The pageserver never uploads such records, so the rescue
@@ -168,13 +167,16 @@ export type Ended =
   | { readonly phase: 'Retired'; readonly refusal: RescueRefusal | undefined };
 
 /**
- * What is known of a running compute.
- * - `Found`: it has asked a seed for a vote. The rescue enters its term in the seeds' term histories.
- * - `Fenced`: all seeds have its term in their term histories, and a fence makes it hold a new election.
- * - `Resumed`: it has sent its WAL to the seeds, with all commits that were known to be lost.
- * - `Stuck`: it does not send its WAL, probably because it has already removed those WAL files.
- * - `Foreign`: it has started on outdated replicas, and written another history.
- * - `Started`: a compute was elected, and nothing proves that it has the lost WAL, so it may be a newly started compute.
+ * The state of a compute that has connected to the rescue's new, empty replicas (the seeds). If it is the compute from before the loss, the
+ * rescue tries to make it send the lost WAL. Success takes three stages:
+ * - `Found`: the compute has asked a seed for a vote. The rescue enters the compute's term in the seeds' term histories.
+ * - `Fenced`: all seeds have that entry, and a fence makes the compute hold a new election.
+ * - `Resumed`: the compute has sent its WAL to the seeds, with all commits that were known to be lost.
+ *
+ * The other outcomes:
+ * - `Stuck`: the compute does not send its WAL, probably because it has already removed those WAL files.
+ * - `Foreign`: the compute has started on outdated replicas, and written another history.
+ * - `Started`: the compute was elected, but nothing proves that it has the lost WAL. It may be a newly started one.
  */
 export type ComputeState = 'Found' | 'Fenced' | 'Resumed' | 'Stuck' | 'Foreign' | 'Started';
 

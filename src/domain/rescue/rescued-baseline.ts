@@ -22,12 +22,11 @@ function chosenHistory(input: RescueInput, rescue: Rescue): Baseline | undefined
 }
 
 /**
- * The new baseline for a rescue that copies one remaining replica, the survivor. A replica that ends before the baseline's `commitLsn`
- * counts as hollow, and gets a copy. So `commitLsn` is normally the end of the survivor's commits, say 0/400.
+ * The new baseline for a rescue that copies one remaining replica, the survivor. The baseline's `commitLsn` decides which replicas are
+ * replaced: a replica that ends before it counts as hollow. Normally `commitLsn` is the end of the survivor's commits.
  *
- * If another replica is intact and merely lags, say at 0/300, `commitLsn` is lowered to 0/300, so that this replica stays. But it is not
- * lowered if the person's decision has declared members gone. The lagging replica may then be needed for a majority, so it must have all
- * commits.
+ * If another replica is intact and merely lags, `commitLsn` is lowered to its end, so that this replica stays. That is not done if a person
+ * has declared members gone. The lagging replica may then be needed for a majority, so it must have all commits.
  */
 function baselineOfSurvivor(
   { observation, replicas, pageserver, baseline, wallTimeMs }: RescueInput,
@@ -36,11 +35,12 @@ function baselineOfSurvivor(
   const status = statusOf(observation, rescue.survivor);
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
-  // Estimate how much of the survivor (the replica that is copied) is committed, and err on the high side. With too low an estimate,
-  // replicas that lack the last commits would count as intact, and get no copy. With too high an estimate, at worst a lagging replica is
-  // replaced needlessly. The survivor's own commit position may be too low after a restart, so also consider:
-  // - the baseline's end and the rescue's `committedLsn`;
-  // - the end of an older history that was replaced (`replacedEndLsn`), because a survivor from an old disk may have that history.
+  // Estimate the commit position of the survivor (the replica that is copied), and err on the high side. With too low an estimate, replicas
+  // that lack the last commits would count as intact, and get no copy. With too high an estimate, at worst a lagging replica is replaced
+  // needlessly.
+  //
+  // The survivor may have forgotten its latest commit position in a restart, so also use the commits that the operator knows of. That
+  // includes the commits of a replaced history (`replacedEndLsn`), because a survivor on an old disk may have that history.
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), maxLsn(knownLsn, baseline?.replacedEndLsn ?? INVALID_LSN));
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);

@@ -32,9 +32,9 @@ type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 /** Within this time, a pageserver with the default `compaction_period` writes out all WAL in its memory that changes data. */
 export const FLUSH_MS_MAX = 25_000;
 /**
- * How long a rescue waits before it makes the pageserver drop WAL records that change no data. The wait protects rescues of the tenant's
- * other timelines, because the drop takes the pageserver back to its last upload on all of them. Each of those rescues has promised to keep
- * the WAL up to some LSN (`keepLsn`). It needs time to lower that LSN to its timeline's last upload, or the drop would break its promise.
+ * How long a rescue waits before it tells the pageserver to drop the WAL that is not uploaded, when that WAL changes no data. The drop
+ * affects all timelines of the tenant, and some of them may be in a rescue too. The wait gives those rescues time to lower `keepLsn`, the
+ * LSN up to which they promise to keep WAL. Otherwise the drop would break their promise.
  */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
@@ -58,8 +58,8 @@ export const upload = phase<PageserverRescueIn<'Uploading'>>((scene) => {
 });
 
 /**
- * The step of the phase `Feeding`: the pageserver reads the WAL of the source replica. That WAL can be marked as committed, because the
- * baseline proves that no later term has replaced it.
+ * The step of the phase `Feeding`: the pageserver reads the WAL of the source replica. A pageserver reads only committed WAL, so the rescue
+ * marks that WAL as committed. That is safe, because the baseline proves that no later term has replaced it.
  */
 export const feed = phase<PageserverRescueIn<'Feeding'>>((scene) => {
   const { input, rescue, position } = scene;
@@ -124,10 +124,9 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
   const { lowestLsn: lsn } = position;
   if (lsn < rescue.keepLsn) return feedFromSource(scene);
   if (isSaved(scene)) return awaitRefill(scene) ?? enter(input, rescue, { phase: 'Seeding', isReplayed: true, lsn });
-  // The relay, the temporary replica that serves WAL from remote storage, normally stays until the pageserver has uploaded all that it has
-  // read. But the pageserver never uploads WAL records that change no data. If only such records are left (`emptyRecords`), the rescue may
-  // tell the pageserver to drop them. Before that, replace the relay with an empty replica (a seed), or the relay would send the dropped
-  // records again.
+  // If the only WAL that is not uploaded consists of records that change no data (`emptyRecords`), the pageserver will never upload it. The
+  // rescue may then tell the pageserver to drop those records. But the relay, the temporary replica that serves WAL from remote storage,
+  // would send them again. So first replace the relay with an empty replica (a seed).
   if (input.emptyRecords === undefined) return forceUpload(scene);
   const relay = present.find(({ status }) => status !== undefined && isRelay(status));
   return plant(scene, relay) ?? forceUpload(scene);
@@ -137,10 +136,10 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
   // If the pageserver's shards have read up to different LSNs, only the compute from before the loss can still send the WAL that the slower
-  // shards lack. So create a single empty replica (a seed), and wait to see whether that compute connects.
+  // shards lack. So create a single empty replica (a seed), and wait to see whether that compute connects and sends its Postgres system id.
   //
-  // The sign of that compute is that the seed receives a Postgres system id. A newly started compute sends its system id only after
-  // `postgres --sync-safekeepers` has finished. That command needs a majority, so it cannot finish with a single seed.
+  // A newly started compute cannot be mistaken for the old one here. It sends its system id only after `postgres --sync-safekeepers` has
+  // finished, and that command needs a majority of the members.
   if (position.lowestLsn !== position.highestLsn && !hasOldComputeCome(scene)) {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
@@ -232,8 +231,10 @@ function uploadAgain(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * The step that makes `restore` look for partial segments in remote storage. `restore` creates a relay if it finds WAL, a seed if it finds
- * no WAL, and nothing if it fails. Returns undefined if `restore` has found no WAL, or if the plan does not include this search.
+ * The next step in the search for partial segments in remote storage, which `restore` does on one member. The member's replica shows the
+ * outcome: a relay means that `restore` has found WAL, a seed that it has found none, and no replica that it has failed.
+ *
+ * Returns undefined if the search has found no WAL, or if the plan does not include the search.
  */
 function probeByRestore(
   { input, rescue, seed }: Scene<PageserverRescueIn<'Probing'>>,
@@ -283,10 +284,9 @@ function isSaved({ position, rescue }: Scene): boolean {
 function forceUpload(scene: Scene<Upload>): RescueStep {
   const { input, rescue, position } = scene;
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
-  // The pageserver's last WAL records change no data, so the pageserver will never upload them. Normally the rescue makes the pageserver
-  // drop them. That is useless if the rescue has a source (a remaining replica that the pageserver reads), because the pageserver would
-  // read the records from it again. So with a source, either copy that replica to the other members, or go on without waiting for the
-  // upload.
+  // The pageserver will never upload its last WAL records, because they change no data. Normally the rescue tells the pageserver to drop
+  // them. But if a remaining replica (the source) has these records, the pageserver would just read them again. In that case, either copy
+  // the source to the other members, or go on without the upload.
   const source = sourceOf(scene);
   // Copying the remaining replica is no option once the rescue has excluded a member. The exclusion has left a tombstone there, which
   // blocks a copy. Only a new, empty replica (a seed) can be created despite a tombstone.
@@ -337,12 +337,11 @@ function hasReplayEnded(
   const readForMs = input.nowMs - (input.memory.positions.get(relay.id)?.readSinceMs ?? input.nowMs);
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&
-    // Keep waiting if another shard has read further than the slowest one, but not past the end of the WAL in remote storage. The slowest
-    // shard has then not stopped at an incomplete record, because the other shard has read that record.
+    // Keep waiting if another shard has read more of the WAL in remote storage than the slowest shard. The slowest shard's next record must
+    // then be complete, so that shard is merely slow. This does not apply if the other shard is past the end of the WAL in remote storage.
     (lowestLsn === highestLsn || highestLsn > rescue.remoteLsn) &&
-    // Before concluding that the pageserver has read all that it can, check that it has had time to read from the relay (the replica that
-    // serves the WAL from remote storage). Its position also stands still if it has not connected yet, or if the operator read the position
-    // just before it connected.
+    // A position that stands still does not prove that the pageserver has read all that it can. The pageserver may not have connected to
+    // the relay (the replica that serves the WAL from remote storage) yet, or only a moment ago. So check that it has had time to read.
     ((relay.status?.isRead === true && readForMs >= REPLAY_STALL_MS) || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);

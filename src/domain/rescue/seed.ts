@@ -28,8 +28,8 @@ export interface Seed {
    */
   readonly lastCommitUs?: bigint | undefined;
   /**
-   * The term of the last compute that wrote WAL, as far as that is known. The seed's term history ends with this term. The seed's current
-   * term (it votes only for higher ones) is set no higher than this value.
+   * The term of the last compute that wrote WAL, as far as that is known. The rescue makes it the last entry of the seed's term history.
+   * When it creates the seed, it sets the seed's current term no higher than this value, because a safekeeper votes only for higher terms.
    */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */

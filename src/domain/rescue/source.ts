@@ -22,7 +22,7 @@ export interface SourceInput extends Evidence {
   /** The pageserver's last commit, as it is stored with the rescue's plan. */
   readonly lastCommit?: LastCommit | undefined;
   /**
-   * The LSN at which the last whole segment in remote storage ends. 0 unless that LSN is after the end of every replica. Undefined if no
+   * The LSN at which the last whole segment in remote storage ends, if that is after the end of every replica; otherwise 0. Undefined if no
    * safekeeper could check remote storage.
    */
   readonly remoteLsn: Lsn | undefined;
@@ -69,14 +69,14 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
   // If remote storage has more WAL than the replica `best`, prefer remote storage, because the replica may end in WAL that a later term has
-  // replaced. To search remote storage, the rescue has to create an empty replica (a seed) on one member. WAL on `best` that the pageserver
-  // has not read yet can prevent that. In that case, let the pageserver read `best` first.
+  // replaced. But if `best` has unread WAL that blocks the search of remote storage, let the pageserver read `best` first.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return hasToBeReadFirst(input, best, { lsn: lowestLsn, foreignTerm }) ? fed : none;
   if (staysHollow(input, best, foreignTerm)) return { ...fed, ...damagedSource(input, foreignTerm) };
-  // If a branch begins after the end of the replica `best`, create empty replicas (seeds) instead of copying `best`. That may save the
-  // branch: the compute from before the loss may still send the WAL up to the branch point. Only with seeds can the rescue tell that
-  // compute from a newly started one. This reason no longer applies once another compute has overwritten known WAL (`replacedBytes`).
+  // If a branch begins after the end of the replica `best`, prefer empty replicas (seeds) to copies of `best`. The compute from before the
+  // loss may still send the WAL up to the branch point, which saves the branch. But only on seeds can the rescue verify that the WAL comes
+  // from that compute, and not from a newly started one. Once another compute has overwritten known WAL (`replacedBytes`), the rescue no
+  // longer tries to save the branch this way.
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
   // If a damaged replica has more WAL than `best`, copy `best` rather than create empty replicas (seeds). A plan with seeds would be
   // refused, because they would cut off the damaged replica's WAL. The database could then go on only in a new branch at the pageserver's
@@ -85,8 +85,8 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
     ({ state, status }) =>
       state === 'Damaged' && status !== undefined && isBeyond(status, { lsn: endLsn, foreignTerm }, baseline),
   );
-  // Also prefer to copy `best` if an earlier rescue created it as an empty replica (a seed), and a compute has since been elected on it.
-  // While a member has such a replica, no further seed is created (`objectionToSeed`). So only copies can give the timeline a majority.
+  // New, empty replicas (seeds) are ruled out in one more case: `best` is itself a seed of an earlier rescue, and a compute was elected on
+  // it. No further seed is created while such a replica exists (`objectionToSeed`), so only copies can give the timeline a majority.
   const maySeed = !cutsOffWal && !hasGoneOn(best, { lsn: endLsn });
   const areSeedsBetter =
     mayRegainBranch ||
@@ -98,13 +98,12 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
 }
 
 /**
- * Whether the rescue has to write one WAL record before Postgres can start. If so, it must create empty replicas (seeds) instead of copying
- * the remaining replica, because it writes that record only to seeds (append.ts). `endLsn` is the end of the remaining replica's usable
- * WAL.
+ * Whether the rescue has to write one WAL record before Postgres can start. It writes that record only to empty replicas (seeds), so it
+ * cannot copy the remaining replica in this case. `endLsn` is the end of that replica's usable WAL.
  *
  * To start, Postgres needs the LSN at which the last WAL record begins. A pageserver forgets that LSN in a crash, and learns it again only
- * by reading one more record. A replica that ends at the pageserver's position has no further record. Computes that were elected on the
- * replica do not help, because they could not start either.
+ * by reading one more record. If the replica ends at the pageserver's position, there is no such record, and no compute can start to write
+ * one.
  */
 function needsRecord(pageserver: PageserverPosition, endLsn: Lsn, cutsOffWal: boolean): boolean {
   return !pageserver.isStartable && endLsn === pageserver.lowestLsn && !cutsOffWal;
@@ -134,10 +133,9 @@ function hasOldMembers({ movedTo, membership }: SourceInput, replica: ReplicaSta
 }
 
 /**
- * Whether the replica would still count as hollow (as lacking WAL that it once had) after a rescue chose it, so that it could not be
- * copied. Say that the replica ends at 0/300, but a member's `peer_horizon_lsn` says that all members once had WAL up to 0/400. That makes
- * the replica hollow. After a rescue, the operator ignores the value 0/400, provided that no replica reaches it (`withoutOldHorizons`). So
- * if a damaged replica reaches 0/400, the value still counts, and the chosen replica stays hollow.
+ * Whether the replica would stay hollow even after a rescue chose it, so that it could not be copied. A replica is hollow if a member's
+ * `peer_horizon_lsn` lies after its end, because all members once had the WAL up to that LSN. After a rescue, the operator normally ignores
+ * such an old value (`withoutOldHorizons`). But the value still counts if the WAL of a damaged replica reaches it.
  */
 function staysHollow({ replicas, baseline }: SourceInput, { flushLsn }: ReplicaStatus, foreignTerm: Term | undefined) {
   const horizons = replicas.flatMap(({ status }) => status?.peerHorizonLsn ?? []).filter((lsn) => lsn > flushLsn);
@@ -161,8 +159,8 @@ function damagedSource(input: SourceInput, foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, remoteLsn = INVALID_LSN } = input;
   if (pageserver.kind !== 'Position') return undefined;
   const best = bestReplica(input, replicas.filter(isDamaged), foreignTerm);
-  // Do not choose a replica to which a compute is streaming. The compute itself will mark the replica's last WAL as committed, so the
-  // rescue does not have to. The compute also keeps adding WAL, so the replica has no fixed end.
+  // Do not make a damaged replica the source while a compute is streaming to it. The compute marks the replica's last WAL as committed, so
+  // the pageserver can read it without the rescue's help. The compute also keeps adding WAL, so the replica has no fixed end.
   if (best === undefined || best.compute === 'Streaming') return undefined;
   if (pageserver.lowestLsn < best.commitLsn) return undefined;
   const lsn = soundEnd(baseline, best);
@@ -195,11 +193,10 @@ function isDamaged({ state }: Replica): boolean {
 }
 
 /**
- * Whether the pageserver has to read the replica `best` before the rescue can search remote storage. For the search, one member must get an
- * empty replica (a seed). A replica with WAL that the pageserver has not read yet can prevent that:
- * - In pods with `restore`, one such replica on any member is enough, because `restore` then creates no seed (`objectionToSeed`).
- * - In other pods, only the member that has such a replica cannot take the seed. So the search is prevented if all members that take part
- *   in the rescue have one.
+ * Whether the pageserver has to read the replica `best` before the rescue can search remote storage. The search needs an empty replica (a
+ * seed) on one member, and a seed must not cut off WAL that the pageserver has yet to read.
+ * - In pods with `restore`, no seed is created while any member has such unread WAL (`objectionToSeed`).
+ * - In other pods, any member without unread WAL can take the seed. So `best` has to be read first only if there is no such member.
  */
 function hasToBeReadFirst(
   { replicas, baseline, managed }: SourceInput,
@@ -216,12 +213,11 @@ function hasToBeReadFirst(
  */
 function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
-  // Skip a replica whose WAL is not proven to continue the pageserver's history. That includes a replica whose WAL the pageserver may have
-  // appended to WAL of another history (`mayHideJoin`). Choosing such a replica for copying would make it count as intact, without
-  // anybody's consent.
+  // Skip a replica if its WAL is not proven to continue the pageserver's history, or if the pageserver may have joined that WAL to another
+  // history. Choosing such a replica for copying would make it count as intact, without anybody's consent.
   //
-  // The exception for `mayHideJoin` is a baseline that notes lost commits (`replacedBytes`). That note keeps the replica from counting as
-  // intact until a person has read the plan's warning and agreed, so the replica may be chosen.
+  // A possible join is tolerated if the baseline already notes lost commits (`replacedBytes`). The replica then counts as intact only after
+  // a person has read the plan's warning and agreed.
   const isDoubted = (replica: Replica) =>
     awaitsPageserver(replica, recorded, ingested) ||
     (mayHideJoin(replica, ingested) && baseline?.replacedBytes === undefined);
@@ -229,7 +225,8 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
     const { id, status } = replica;
     if (status === undefined || isRelay(status) || isDoubted(replica)) return [];
     const flushLsn = soundEnd(baseline, status);
-    // A replica whose term history contradicts the baseline is skipped only if it has WAL after the point where the two diverge.
+    // Skip a replica that has WAL of another history than the baseline's. A differing term history is harmless if the replica has no WAL
+    // after the point where the two diverge.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;
     if (isOther || differsFromPageserver(status) || mayBeForeign(input, replica, foreignTerm)) return [];
     // Skip a seed that an earlier rescue has left, because it has no WAL.
@@ -245,14 +242,13 @@ function bestReplica(input: SourceInput, candidates: readonly Replica[], foreign
 }
 
 /**
- * Whether remote storage may have a longer version of the replica's last segment. If the rescue copied the replica, the extra WAL would be
- * lost, because the safekeepers would later overwrite that segment in remote storage.
+ * Guesses whether remote storage has a longer version of the replica's last segment. If so, the rescue should not copy the replica: the
+ * safekeepers would later overwrite the longer segment, and its extra WAL would be lost. Only a guess is possible, because a safekeeper
+ * never reads a segment from remote storage while it has its own file of that segment.
  *
- * The result is a guess. The replica's safekeeper cannot check, because it never reads a segment from remote storage while it has its own
- * file of that segment. The guess is true in these cases:
- * - In pods with `restore`: known commits lie after the replica's end, or the replica may have lagged without the operator noticing.
- * - In other pods: known commits reach the end of the segment. These pods need a stronger sign, because the rescue would have to delete the
- *   replica in order to look in remote storage.
+ * - In pods with `restore`, a weak sign is enough: the replica lacks known commits, or may have lagged without the operator noticing.
+ * - In other pods, the rescue would have to delete the replica in order to look in remote storage. So a stronger sign is required: known
+ *   commits reach the end of the segment.
  */
 function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
   const { remoteLsn, managed } = input;

@@ -68,13 +68,13 @@ export function resume(input: RescueInput, rescue: Resuming): RescueStep {
 }
 
 /**
- * Waits a moment before the rescue raises the term of the new replicas (the fence). The wait helps to tell two kinds of compute apart. A
- * newly started compute can be elected without the fence, whereas the compute from before the loss needs it. So a new compute that is
- * elected only after the fence would look like the old one. The rescue waits in two cases:
- * - The plan lists lost branches. Only the old compute has the WAL up to their branch points. If the rescue could not tell which compute is
- *   writing, a person would have to decide whether the branches are still lost.
- * - A member was declared gone. With three members, an election then needs both remaining replicas. The second has only just been created,
- *   so a new compute has had no time for its election yet.
+ * Delays the fence (raising the term of the new replicas) for a moment, to give a newly started compute time to be elected. The compute
+ * from before the loss is recognized by being elected only after the fence. So a new compute that is slow would look like the old one.
+ *
+ * The delay applies in two cases:
+ * - The plan lists lost branches, which only the old compute's WAL can save. If the rescue cannot tell which compute is writing, a person
+ *   has to decide about them.
+ * - A member was declared gone. An election then needs both remaining replicas, and the second has only just been created.
  */
 function awaitNewCompute(input: RescueInput, rescue: Resuming): RescueStep | undefined {
   const isEarly =
@@ -133,13 +133,13 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * Whether the timing of the election suggests that this is the compute from before the loss. That compute can be elected only after its
- * walproposer has restarted, whereas a newly started compute needs no restart. So the result is true if the election came only after a step
- * of the rescue that can cause such a restart:
+ * Guesses from the timing of its election whether a compute is the one from before the loss. A newly started compute is elected without
+ * help. The old compute is elected only after the rescue has made its walproposer restart. So the result is true if the election came only
+ * after one of the two steps that can cause that restart:
  * - raising the replicas' term (a fence), or
  * - creating a replica with a temporary membership generation.
  *
- * The rescue then waits for the compute to send the lost WAL. The timing is no proof, because a newly started compute can be slow.
+ * The timing is no proof, because a newly started compute can be slow.
  */
 function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
@@ -168,10 +168,10 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (!isLevel) return canCatchUp ? { kind: 'Wait', on: 'Ingest' } : { kind: 'Refuse', refusal: 'ShardsDiffer' };
   const appending = enter(input, rescue, { phase: 'Appending', isReplayed, ownTerm: undefined, compute });
   if (rescue.compute === undefined) return appending;
-  // Do not enter `Appending` while a compute that is older than the seeds is still running. Here, that is a compute that sends no WAL, or
-  // one that has started on outdated replicas. The WAL record that the rescue writes in that phase would make the compute panic and lose
-  // its cache, which may have the only copy of the newest rows. Such a compute connects only for a moment at a time, so it may still be
-  // running even if no seed reports a connection.
+  // Do not enter the phase `Appending` while a compute from before the seeds is still running. In that phase the rescue writes a WAL
+  // record, which would make the compute panic and lose its cache. The cache may have the only copy of the newest rows.
+  //
+  // Such a compute connects only for a moment at a time. So even if no seed reports a connection now, listen for one first.
   if (statuses.some(({ computes }) => computes > 0)) return { kind: 'Refuse', refusal: 'NoPreviousRecord' };
   const ids = seededOf(input, rescue).map(({ id }) => id);
   return requireQuorum(input, rescue) ?? { kind: 'ListenForCompute', ids, ifSilent: appending.rescue };
@@ -237,8 +237,8 @@ export function areSeedsMajority(input: RescueInput, rescue: PageserverRescue): 
  */
 function hasLostNewCommits({ baseline, observation }: RescueInput, rescue: Resuming): boolean {
   if (baseline?.startLsn !== rescue.lsn || baseline.endLsn <= rescue.lsn) return false;
-  // The baseline begins where the seeds begin, but that does not prove that its commits were made on the seeds. The history that this
-  // rescue gives up may begin at that LSN too. So check that the baseline has changed since the rescue began.
+  // Check that the baseline has changed since the rescue began. An unchanged baseline describes the history from before the loss, which may
+  // happen to begin at the same LSN as the seeds (the new replicas). Its commits were then not made on the seeds.
   const isNew = baseline.endLsn > rescue.committedLsn || baseline.fingerprint?.digest !== rescue.lastCommits?.digest;
   return isNew && !answersOf(observation).some(({ status }) => relate(baseline, status).kind === 'Extension');
 }
@@ -280,19 +280,21 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     found === undefined ? rescue.compute : [refusedTerm, unseenTerm].includes(found) ? 'Foreign' : 'Found';
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
-  // Choose the term in which the running compute wrote its WAL. If the compute has left its term history on a replica (`hasCompute`), use
-  // the highest term that is known to have written (`guess`). If not, use the term in which the compute now asks for votes (`found`). That
-  // is only the second choice, because a walproposer that has restarted asks for votes in a new term, in which it has written nothing.
+  // Work out the term in which the running compute wrote its WAL. Normally that is the highest term that is known to have written WAL
+  // (`guess`). But if the compute has left its term history on no replica, fall back on the term in which it now asks for votes (`found`).
+  // That term is less reliable, because a walproposer that has restarted asks for votes in a new term, in which it has written nothing.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news: Writer = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
 }
 
 /**
- * Returns the term of a running compute (`found`) if outdated replicas may have elected that compute unnoticed; otherwise undefined. That
- * is suspected if outdated replicas were able to hold an election, and `found` is higher than any term that the operator knows of
- * (`lastSeen`). The rescue then assumes that the compute has another history. It cannot check the compute's WAL first, because the
- * pageserver would have read that WAL before the check.
+ * Detects a running compute that outdated replicas may have elected without the operator noticing, and returns its term. There are two
+ * conditions: outdated replicas were able to hold an election, and the compute's term (`found`) is higher than any that the operator knows
+ * of (`lastSeen`).
+ *
+ * The rescue then assumes that the compute has another history. It cannot let the compute send its WAL for a check, because the pageserver
+ * would read that WAL at once.
  */
 function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefined, lastSeen: Term) {
   return hadOutdatedVoters === true && found !== undefined && found > lastSeen ? found : undefined;

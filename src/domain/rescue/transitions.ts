@@ -110,7 +110,7 @@ export function returnToUpload(clock: Clock, rescue: PageserverRescue): RescueSt
   return enter(clock, rescue, { phase: hasReplayed(rescue) ? 'Finalizing' : 'Uploading' });
 }
 
-/** Goes on without the WAL in remote storage. The next phase keeps this phase's start time, because the pageserver's upload continues. */
+/** Skips the search for WAL in remote storage. The phase's timer is not reset, because the pageserver's upload simply continues. */
 export function skipRemoteWal(rescue: PageserverRescueIn<'Uploading'>): RescueStep {
   return enter({ wallTimeMs: rescue.sinceMs }, rescue, { phase: 'Finalizing', remoteLsn: INVALID_LSN });
 }

@@ -12,9 +12,9 @@ import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 // history" in docs/internals/histories.md).
 
 /**
- * Says why a stopped safekeeper's replica must not vote, if it is outdated compared with the history that the operator has stored
- * (`baseline`). The stored history alone decides, and peers are not asked. `members` is undefined while the operator does not know the
- * timeline's members.
+ * Checks whether a stopped safekeeper's replica is outdated, and so must not vote. Returns the reason, or undefined if the replica is not
+ * outdated. The replica is compared only with what the operator has stored, and peers are not asked. `members` is undefined while the
+ * operator does not know the timeline's members.
  */
 export function whyOutdated(
   own: Log,
@@ -26,9 +26,9 @@ export function whyOutdated(
   // rescue or a compute has created the timeline again since the operator last informed this pod, and the pageserver reads the new history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const commitLsn = committedOn(replicas.get(id), baseline) ?? INVALID_LSN;
-  // Leave the replica in place if it has commits that conflict with the stored history (`baseline`), so that the operator sees the
-  // conflict. Do so only if the stored history has the later term, or would win an election. The replica's vote then does no more harm than
-  // the vote of a replica that lags.
+  // Do not report a replica whose commits conflict with the stored history (`baseline`), provided that the stored history prevails by
+  // Neon's rules. The replica's vote then does no more harm than that of a lagging replica. And the replica has to stay in place, so that
+  // the operator sees the conflict.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
   // During a rescue, even a replica that merely lags must not vote. Too few members have the history that the rescue keeps, so two lagging
   // replicas could elect a compute that lacks part of that history.
@@ -36,11 +36,10 @@ export function whyOutdated(
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks some of the WAL that a rescue has chosen to keep';
   // The replica has lost commits if it ends before `commitLsn`, the commit position that the operator has stored for this member. That
-  // position can lie after the end of the stored history (`baseline`), for example if a rescue has created the replica at a later LSN.
+  // position can lie after the baseline's end, for example if a rescue has created the replica at a later LSN.
   //
-  // There is one exception. After Neon has switched to a new history, `commitLsn` may still belong to the old one. So a replica that has
-  // all of the new history is accepted. Having only a part is not enough: such a replica may merely lag, but it may also have been rolled
-  // back.
+  // If a new history has replaced the old one, `commitLsn` may still refer to the old history. So accept a replica that has all of the new
+  // history. A replica with only a part of it may have been rolled back, and gets no such exception.
   const hasNewHistory =
     baseline.replacedBytes !== undefined && baseline.conflict === undefined && own.flushLsn >= baseline.endLsn;
   const hasLost = own.flushLsn < commitLsn && !hasNewHistory;

@@ -27,7 +27,7 @@ export function isLeftover(
   if (peers.every(({ answer }) => answer.kind !== 'Deleted')) return true;
   if (isWanted && peers.some(({ answer }) => answer.kind === 'Status')) return false;
   const announced = peers.flatMap(({ answer }) => (answer.kind === 'Status' ? (answer.status.peers ?? []) : []));
-  // Do not treat the timeline as a leftover if the storage broker shows a replica on a safekeeper that was not asked.
+  // Do not accept the timeline as deleted if the storage broker shows a replica on a safekeeper that was not asked.
   if (announced.some((id) => !observation.has(id))) return false;
   const without = peers.filter(({ answer }) => answer.kind === 'Deleted' || answer.kind === 'NotFound');
   return areAllReachable && 2 * without.length >= peers.length;

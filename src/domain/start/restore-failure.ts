@@ -44,8 +44,9 @@ export function wouldFailAgain(failure: Pick<RestoreFailure, 'reason' | 'wasSeal
 }
 
 /**
- * Whether `restore` may have failed for every timeline in `names` (each given as `tenant/timeline`). The failure lists only the first few
- * failed timelines, and counts the rest. So a timeline that is not listed is assumed to be one of the rest, as far as their number allows.
+ * Whether `restore` may have failed for every timeline in `names` (each given as `tenant/timeline`). A failure lists only the first few
+ * failed timelines, and counts the rest. So the result is true unless more of `names` are missing from the list than the failure has left
+ * out.
  */
 export function covers({ count, timelines }: RestoreFailure, names: readonly string[]): boolean {
   const unnamed = names.filter((name) => !timelines.some((id) => name.endsWith(`/${id}`)));

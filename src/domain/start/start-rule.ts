@@ -42,9 +42,9 @@ export function mustSeal(
   if (own === 'Unjudged') return false;
   if (own === 'Unfit') return true;
   if (own === 'Doubted') {
-    // This replica still has its votes and its last WAL, so letting it vote cannot lose a commit. Therefore seal it only if a good
-    // copy will soon replace it. There may be no better replica: all members may have the same damage, or somebody may have asked
-    // to repair all members at once.
+    // Seal this replica only if a good copy will soon replace it. It still has its votes and its last WAL, so letting it vote cannot lose a
+    // commit. And a good copy may not exist: all members may have the same damage, or somebody may have asked to repair all of them at
+    // once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
     // Do not seal the replica while it is unknown whether a good copy can replace it. That is unknown in two cases:
@@ -59,13 +59,10 @@ export function mustSeal(
   // timeline again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
-  // With membership generations, a missing timeline is sealed only if other members may have lost it too. A seal keeps a compute from
-  // creating the replica again, empty. With generations, one empty replica is harmless, because it lacks the membership configuration. It
-  // takes two empty replicas to elect a compute.
-  // - After a single loss there is no second empty replica, so no seal is needed. A seal would even have a cost: the operator can pull a
-  //   missing replica, but has to restart the pod to replace a sealed one.
-  // - After a lost quorum a seal is always needed. There may be two empty replicas, and the operator copies no replica until a person
-  //   decides.
+  // With membership generations, seal a missing timeline only if other members may have lost it too. Without a seal, a compute can create
+  // an empty replica here. One such replica is harmless, because it lacks the membership configuration, but two can elect a compute.
+  // - After a single loss, do not seal. The operator can pull a missing replica, but has to restart the pod to replace a sealed one.
+  // - After a lost quorum, always seal. Two members may lack the timeline, and they get no copy until a person decides.
   if (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') return true;
   // With generations, every replica stores the list of members. So `MembersUnknown` means that no peer has reported a replica, and all
   // replicas may be lost.
@@ -124,8 +121,8 @@ export interface Hearsay {
  * of those two peers lists the timeline.
  */
 export function knowsWhatIsOwed({ holderCount, otherCount, isComplete, expectsTimelines }: Hearsay): boolean {
-  // No peer has any timeline. If the operator knows that timelines exist, return false, so that `restore` keeps waiting. The pods have
-  // probably mounted the wrong volumes, which is more likely than the loss of three disks.
+  // If no peer has any timeline, although the operator knows that timelines exist, make `restore` keep waiting. It is more likely that the
+  // pods have mounted the wrong volumes than that three disks are lost.
   if (holderCount === 0) return isComplete && !expectsTimelines;
   return isComplete || otherCount <= 1;
 }
@@ -147,17 +144,17 @@ export interface Refilled {
 export const INTERRUPTED = 'Interrupted';
 
 /**
- * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. With `--on-partial continue`, a safekeeper
- * starts as soon as it has any complete timeline. Otherwise `restore` keeps trying while some timeline is worth waiting for. If `restore`
- * gave up at once, it would seal a timeline merely because a peer is late, and the seal would stay until a person acts.
+ * Whether the safekeeper starts after an incomplete refill, with the missing timelines sealed. With `--on-partial continue`, it starts as
+ * soon as it has any complete timeline. Otherwise `restore` keeps trying while some timeline is worth waiting for. A peer may merely be
+ * late, and a seal would stay until a person acts.
  *
- * With `prefersSeals`, `restore` does not keep trying. It is set if an operator replaces the seals later, or if the awaited peers start
- * only after this safekeeper.
+ * The caller sets `prefersSeals` if waiting has no benefit: an operator will replace the seals later, or the awaited peers start only after
+ * this safekeeper.
  */
 export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
   const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;
   if (onPartial === 'fail' || stopped === INTERRUPTED || stopped === 'SafekeeperIdConflict') return false;
-  // Start with the timelines that are there. Otherwise, after a power cut, all safekeepers might wait for each other.
+  // Start without waiting for the missing timelines. Otherwise, after a power cut, all safekeepers might wait for each other.
   if (onPartial === 'continue' && onDisk > 0) return true;
   return !mayLackMore && stopped === undefined && (prefersSeals || keepingFromStart === 0);
 }

@@ -56,7 +56,7 @@ export class ClusterConnection implements AsyncDisposable {
   private readonly toStorageController: RenewableHttpClient;
   private readonly closing = new AbortController();
   private applied: Applied | undefined;
-  /** Addresses of the cluster's pods, if it discovers them. */
+  /** The IP addresses of the safekeepers' pods, as far as the operator has found those pods. Connections use them to avoid stale DNS. */
   readonly addresses = new PodAddresses();
   private readAtMs = Number.NEGATIVE_INFINITY;
   private reading: Promise<void> | undefined;
