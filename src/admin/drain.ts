@@ -47,7 +47,7 @@ export async function drain(
     '',
     'What may go wrong:',
     '- Each running compute pauses its commits for about a second.',
-    `- Safekeeper ${safekeeper} never becomes empty while the storage controller gives it new timelines: pause the safekeeper in the storage controller first.`,
+    `- Safekeeper ${safekeeper} may get new timelines from the storage controller, so the drain may never end: pause the safekeeper in the storage controller first.`,
     '- Until the migration of a timeline ends, its commits need a majority of both the old and the new safekeepers.',
     `- While safekeeper ${safekeeper} is unreachable, no further timeline moves. Stop the safekeeper only when status.replacements says that all timelines have moved.`,
   ])

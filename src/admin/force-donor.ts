@@ -55,7 +55,7 @@ export function consequences({ timeline, proposal }: OpenProposal): string[] {
     '  Remote storage may have that WAL:',
     `    ${commandOf({ kind: 'InspectRemoteStorage' }, { ...ANYWHERE, timeline: timeline.spec })}`,
     pageserverLsn === undefined
-      ? `  No pageserver was asked (spec.pageservers). The timeline is unusable afterwards if a pageserver has WAL beyond ${printable(donorEnd)}.`
-      : `  The pageserver, at ${printable(pageserverLsn)}, can continue with the donor's WAL. The command rescue would also look for WAL in remote storage.`,
+      ? `  The pageserver's position is unknown (see spec.pageservers). The timeline is unusable after this copy if a pageserver has WAL beyond ${printable(donorEnd)}.`
+      : `  The pageserver, at ${printable(pageserverLsn)}, can continue with the donor's WAL. Unlike force-donor, the command "rescue" would also look for WAL in remote storage.`,
   ];
 }

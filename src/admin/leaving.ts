@@ -170,7 +170,7 @@ export function notLeaving(
 export function staying({ shared }: Survey, successor: SafekeeperId): string[] {
   if (shared === 0) return [];
   return [
-    `${count(shared)} ${shared === 1 ? 'is' : 'are'} on safekeeper ${successor} already, and cannot move there. When the other timelines have moved, name another safekeeper to take the rest.`,
+    `${count(shared)} cannot move to safekeeper ${successor}, which is already one of ${shared === 1 ? 'its' : 'their'} members. When the other timelines have moved, name another safekeeper to take the rest.`,
   ];
 }
 

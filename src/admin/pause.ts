@@ -24,7 +24,8 @@ export async function pause(session: Session, target: Target, durationMs: number
   const until = formatTimestamp(Math.ceil((clock.wallTimeMs() + durationMs) / 1_000) * 1_000);
   await patch(session, found, () => ({ metadata: { annotations: { [annotations.pausedUntil]: until } } }));
   console.print(`${title} paused until ${until}`);
-  if (found.object.spec.paused === true) console.warn('It is paused by spec.paused, too, which does not expire.');
+  if (found.object.spec.paused === true)
+    console.warn(`The ${found.kind} stays paused after that time until you resume it, because spec.paused is true.`);
 }
 
 /** Ends the pauses of an object. A timeline stays paused while its cluster is. */

@@ -76,7 +76,7 @@ function describePause({ status }: GateView, shownMax: number): string[] {
   if (total === 0) return ['The operator knows of no timeline whose commits would pause.'];
   const shown = known.slice(0, shownMax);
   return [
-    `Commits will pause on ${countOf(total, 'timeline')}, until a majority of the safekeepers is back with its replicas:`,
+    `Commits will pause on ${countOf(total, 'timeline')} until a majority of the safekeepers have restarted and have their replicas. The timelines are:`,
     ...shown.map((name) => `  ${name}`),
     ...(total > shown.length ? [`  and ${total - shown.length} more: every timeline of the cluster`] : []),
   ];

@@ -46,7 +46,7 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
   const { name, uid = '' } = first.pod.metadata;
   for (const line of first.warnings) console.warn(line);
   console.warn(
-    `Pod ${name} will be deleted. The new pod copies from the other safekeepers, and commits pause for a moment.`,
+    `Pod ${name} will be deleted. The new pod copies bad or missing replicas from the other safekeepers, and commits pause for a moment.`,
   );
   if (flags.yes !== true) await confirm(console, 'the id of the safekeeper to repair', String(id));
   if (flags.timeline !== undefined) await requestRepair(session, id, first.pod, flags);

@@ -41,7 +41,10 @@ export async function replace(
     }
     await write(session, cluster, { replace: others });
     const moved = affected.movedByController;
-    const rest = moved === 0 ? '' : `; ${count(moved)} had been moved, and ${moved === 1 ? 'stays' : 'stay'} there`;
+    const rest =
+      moved === 0
+        ? ''
+        : `; ${count(moved)} had already moved to the successor, and ${moved === 1 ? 'stays' : 'stay'} there`;
     console.print(`${title} changed: safekeeper ${safekeeper} is not replaced${rest}`);
     return;
   }

@@ -180,7 +180,7 @@ export class TimelineRestore implements AsyncDisposable {
     const { map, peers, told, log } = this.context;
     const [holder] = this.known.listedBy;
     if (outcome.reason === 'AllReplicasLost' && holder !== undefined) {
-      const message = `Safekeeper ${holder} lists the timeline but does not serve it. If restore is running on that safekeeper too, it has the last replica: keep its disk.`;
+      const message = `Safekeeper ${holder} lists the timeline but does not serve it. If restore is running on that safekeeper too, that safekeeper has the last replica. Keep its disk.`;
       return ended({ ...outcome, message });
     }
     const { observation } = this.recovery;
@@ -269,7 +269,8 @@ export class TimelineRestore implements AsyncDisposable {
     const { permitsOf, space, fences } = this.context;
     // Reserve the disk space first, so that the restores of other timelines take it into account.
     using reserved = await space.reserve(Math.max(0, intent.snapshotSizeBytes - (this.prefix?.sizeBytes ?? 0)), signal);
-    if (reserved === undefined) return this.waitForSpace('Waiting for the space that other restores have reserved.');
+    if (reserved === undefined)
+      return this.waitForSpace('The copy waits for disk space that other copies have reserved.');
     using _permit = await permitsOf(intent.donor).acquire(signal);
     if (act.interrupts && !this.hasTriedAhead) {
       await this.copyAhead(act, signal);

@@ -67,7 +67,7 @@ test('drain says which timelines cannot move there', async () => {
   await prepare(CONTROLLER, '2');
   await run({ to: safekeeperId(2) });
   expect(console.warned.join('\n')).toContain(
-    '1 timeline is on safekeeper 2 already, and cannot move there. When the other timelines have moved, name another safekeeper',
+    '1 timeline cannot move to safekeeper 2, which is already one of its members. When the other timelines have moved, name another safekeeper',
   );
 });
 

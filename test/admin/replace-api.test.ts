@@ -127,7 +127,7 @@ describe('replace', () => {
     await world.put(timelineObject('c', { ...redundantStatus(), members: [1, 2, 4], replicas, replacement }));
     await run({ undo: true });
     expect(await entries()).toBeUndefined();
-    expect(console.printed.join('\n')).toContain('1 timeline had been moved, and stays there');
+    expect(console.printed.join('\n')).toContain('1 timeline had already moved to the successor, and stays there');
   });
 
   test.each([

@@ -215,7 +215,7 @@ test('a mistyped cancel begins no rescue, and holds one that is under way', asyn
   const [phase] = phasesOf(cluster);
   expect((await write(typo)).rescue).toMatchObject({
     phase,
-    problem: expect.stringContaining('may be meant to cancel it'),
+    problem: expect.stringContaining('may be meant to cancel the rescue'),
   });
   await write(null);
   await cluster.until(() => phasesOf(cluster)[0] === 'Done');

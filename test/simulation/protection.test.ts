@@ -378,7 +378,7 @@ test('damages in a row are each repaired within two minutes, with a record, and 
       await world.pass(20);
     }
     expect(told.filter((text) => text.includes('Needs you'))).toEqual([]);
-    expect(told.some((text) => text.includes("The operator restarts the safekeeper's pod"))).toBe(true);
+    expect(told.some((text) => text.includes('The operator restarts the pod of safekeeper'))).toBe(true);
     const count = (reason: string) =>
       world.kubernetes
         .list('events')

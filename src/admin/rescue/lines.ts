@@ -90,7 +90,7 @@ function adviceAfter({ survivor, compute, foreignTerm, walLostBytes = 0 }: Parti
   if (foreignTerm !== undefined)
     return `rescued. A compute may have written another history, which the rescued timeline lacks. If that compute still runs, save its new rows with pg_dump, then restart it. ${IF_DUMP_HANGS}`;
   if (compute === 'Started')
-    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'A compute that has been running since before the loss resends the WAL that is listed as lost, but the rescue could not verify that. ' : ''}If the compute does not commit, save its rows with pg_dump, then restart it. ${IF_DUMP_HANGS}`;
+    return `rescued. A compute has connected. ${walLostBytes > 0 ? 'If that compute has been running since before the loss, it sends the lost WAL again. The rescue could not verify this, so it still lists that WAL as lost. ' : ''}If the compute does not commit, save its rows with pg_dump, then restart it. ${IF_DUMP_HANGS}`;
   if (survivor !== undefined) return 'rescued. A running compute goes on. Restart computes that hang at startup.';
   return 'rescued. Restart computes that hang at startup. Do not restart a compute that still runs: it continues on the new replicas when it reaches the safekeepers.';
 }

@@ -278,7 +278,7 @@ function notesOn(session: Session, { metadata, spec, status }: SafekeeperCluster
   const hasLostQuorum = findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (isWhole && spec.inventory?.timelines === 'None' && hasLostQuorum)
     notes.push({
-      problem: `A rescue needs a SafekeeperTimeline object, and cluster ${metadata.name} is set up to create none${unshown > 0 ? ` for ${countOf(unshown, 'lost timeline')}` : ''}.`,
+      problem: `A timeline can be rescued only if it has a SafekeeperTimeline object, but the spec of cluster ${metadata.name} tells the operator to create no such objects${unshown > 0 ? ` for ${countOf(unshown, 'lost timeline')}` : ''}.`,
       command: commandOf(MAKE_OBJECTS, { ...session, cluster: metadata.name }),
     });
   return notes;

@@ -201,7 +201,7 @@ function judgeRedundant(
       ready: { status: 'Unknown', reason: 'Observing' },
       reconciling: 'Observing',
       stalled: undefined,
-      message: `Reading ${counts.total - counts.redundant} of ${counts.total} timelines, because they are new or their safekeepers have just started.`,
+      message: `The operator is still reading the state of ${counts.total - counts.redundant} of ${counts.total} timelines, because they are new or their safekeepers have just started.`,
     };
   }
   if (detached.length > 0) {

@@ -105,7 +105,7 @@ export function explainRefusal(object: SafekeeperTimeline | undefined, proposal:
   const value = annotationOf(object, name);
   if (value === undefined) return '';
   return value === proposal.id
-    ? ` The operator has already acted on your annotation, or has refused it. Remove it and set it again to repeat your decision.`
+    ? ` Your annotation does not start this recovery, because the operator has already carried it out or refused it. To repeat your decision, remove the annotation and set it again.`
     : ` The annotation ${name}: "${value}" is not the id of the recovery that the operator proposes now.`;
 }
 

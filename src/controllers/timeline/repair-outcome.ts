@@ -108,7 +108,7 @@ function heldByMember(
     members,
   );
   if (member === undefined) return undefined;
-  const why = `The operator does not restart the safekeeper's pod, because commits would stop: safekeeper ${member.id} gets no WAL from the compute.`;
+  const why = `The operator does not restart the pod of safekeeper ${id}, because commits would stop: of the other members, safekeeper ${member.id} gets no WAL from the compute.`;
   return needsPerson(outcome, why, {
     kind: 'MemberGetsNoWal',
     id,
@@ -121,16 +121,16 @@ function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Troubl
   const { obstacles, failure } = context.cluster.repairOutlooks.of(id);
   const [obstacle] = obstacles;
   if (obstacle !== undefined) {
-    const why = `The operator does not restart the safekeeper's pod, because ${obstacle.message}.`;
+    const why = `The operator does not restart the pod of safekeeper ${id}, because ${obstacle.message}.`;
     return needsPerson(outcome, why, { kind: 'RestartBlocked', id, obstacle });
   }
   const last = lastRepair(context, id, outcome);
   if (last?.result === 'Unchanged') {
-    const why = "The operator does not restart the safekeeper's pod, because the last restart changed nothing.";
+    const why = `The operator does not restart the pod of safekeeper ${id}, because the last restart changed nothing.`;
     return needsPerson(outcome, why, { kind: 'RestartChangedNothing', id });
   }
   const isPaused = last?.until !== undefined && Date.parse(last.until) > context.clock.wallTimeMs();
-  const when = `The operator restarts the safekeeper's pod ${isPaused ? `again at ${last.until}` : 'as soon as that is safe for the other timelines'}.`;
+  const when = `The operator restarts the pod of safekeeper ${id} ${isPaused ? `again at ${last.until}` : 'as soon as that is safe for the other timelines'}.`;
   const hasFailed = last?.result === 'Failed';
   const cause = hasFailed && failure !== undefined && covers(failure, [context.record.name.key]) ? quote(failure) : '';
   const message = `${sentence(outcome.message)}${cause} ${when}`;

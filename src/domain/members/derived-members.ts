@@ -70,7 +70,7 @@ function contradiction(
         : `later WAL, up to ${formatLsn(active.status.flushLsn)}`;
     return {
       kind: 'MembersUnknown',
-      message: `${named}, but safekeeper ${active.id} has ${evidence}. That list may be out of date. Replace it with the ids of the safekeepers that the compute uses.`,
+      message: `${named}, but safekeeper ${active.id} has ${evidence}. So the list of members may be out of date. Replace it with the ids of the safekeepers that the compute uses.`,
       remedy: 'CorrectMembers',
       ahead: active.status.computes > 0 ? undefined : active.id,
     };

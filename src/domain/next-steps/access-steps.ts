@@ -19,7 +19,7 @@ export function restoreAccess(cause: AccessCause): Advice {
     case 'IdConflict':
       if (cause.hasFormerProcess)
         return {
-          text: "The safekeeper's old process may still run at the second address, although its pod is gone. Keep the new pod. Either reconnect the node on which the old process ran, or switch that node off",
+          text: "The safekeeper's old process may still run at its former address, although the old pod is gone. Keep the new pod. Either reconnect the node on which the old process ran, or switch that node off",
         };
       return cause.isListed
         ? { text: 'Correct spec.safekeepers of the cluster' }

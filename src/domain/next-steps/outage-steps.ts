@@ -95,7 +95,7 @@ function otherHarmlessStep(outage: NodeOutage): Advice {
     };
   if (remedy === 'AddNode')
     return {
-      text: 'The new pod needs a node that has no other safekeeper, but none of those nodes can take the pod. Add a node, unless an autoscaler adds one within a few minutes',
+      text: 'No node can take the new pod: each node either has another safekeeper already, or cannot run the pod. Add a node, unless an autoscaler adds one within a few minutes',
     };
   if (remedy === 'RemoveFinalizer')
     return {

@@ -227,7 +227,7 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
   Tombstone: clearTombstone,
   StorageUnread: readStorage,
   UnclearAnnotation: ({ rescue }) => ({
-    problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to cancel it. Set the annotation to "${rescue} cancel" to cancel, or remove the annotation to go on.`,
+    problem: `The rescue waits, because the value of the annotation safekeeper.dev/rescue is unclear, and may be meant to cancel the rescue. Set the annotation to "${rescue} cancel" to cancel, or remove the annotation to go on.`,
     action: { kind: 'CancelRescue' },
   }),
   RequestFailed: ({ failure }) => ({ problem: `${failure}.` }),
@@ -258,7 +258,7 @@ function moveDirectory({ own, alike, compute, mayInjectRestore }: Causes['Direct
   const aboutCompute =
     compute === undefined
       ? ''
-      : `A compute ${compute.writes ? 'is writing a history that the rescue gives up' : 'may be connected without sending WAL'}. The rescue needs a replica moved out of the way, but that compute would create the replica again. ${stopCompute(compute.timelineId)}`;
+      : `A compute ${compute.writes ? 'is writing a history that the rescue gives up' : 'may be connected without sending WAL'}. A replica has to be moved to quarantine before the rescue can go on, but that compute would then create a new replica in its place. ${stopCompute(compute.timelineId)}`;
   const first = beforeStop([own], MOVE_IN_PLACE);
   if (first !== undefined)
     return {

@@ -122,7 +122,7 @@ export function describeUploaded(replicas: readonly Replica[], { planned }: Reco
 export function describeUnreachable(unreachable: readonly SafekeeperId[]): string {
   if (unreachable.length === 0) return '';
   const [who, they] = unreachable.length === 1 ? ['Safekeeper', 'it'] : ['Safekeepers', 'they'];
-  return ` ${who} ${unreachable.join(' and ')} may still run, and a compute may keep writing to ${they === 'it' ? 'it' : 'them'}. Stop ${they === 'it' ? 'it' : 'them'} first. With the annotation you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
+  return ` ${who} ${unreachable.join(' and ')} may still run, and a compute may keep writing to ${they === 'it' ? 'it' : 'them'}. Stop ${they === 'it' ? 'it' : 'them'} first. By setting the annotation force-donor, you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
 }
 
 export function summary(replicas: readonly Replica[]): string {

@@ -89,7 +89,7 @@ export function silence(input: PlanInput, { former = [] }: Members, lost: Replic
   return wait(
     'GracePeriod',
     nowMs + Math.min(remainingMs, policy.unknownTimeoutMs),
-    `Safekeeper ${lost.id} replaces ${replaced}. The copy starts when the replaced safekeeper has been unreachable for the time in spec.recovery.unknownTimeout.`,
+    `Safekeeper ${lost.id} replaces safekeeper ${replaced}. The copy starts when the replaced safekeeper has been unreachable for the time in spec.recovery.unknownTimeout.`,
   );
 }
 

@@ -29,7 +29,7 @@ export function findContradiction(baseline: Baseline, log: Log): string | undefi
   if (beginsEarlier(log, baseline))
     return 'it is from before the timeline was rescued or created again, and has another history';
   if (kind === 'Other')
-    return `from ${formatLsn(sharedLsn)} on, it has another history instead of the WAL that was committed`;
+    return `from ${formatLsn(sharedLsn)} on, it has another history: its WAL differs from the committed WAL`;
   if (sharedLsn >= baseline.commitLsn) return undefined;
   return `its WAL ends at ${formatLsn(sharedLsn)}, though all members once had the commits up to ${formatLsn(baseline.commitLsn)}`;
 }

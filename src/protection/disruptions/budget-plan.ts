@@ -16,7 +16,8 @@ export interface BudgetPlan {
  *   pod that comes back ready but empty blocks further evictions, even while the operator is down.
  * - It allows no eviction. It then selects all pods, because a pod without that label may have the only copy of some WAL.
  *
- * `mayLabel` is true if the caller updates the label `verified` on the pods before it writes the budget.
+ * `mayLabel` is true if the caller updates the label `verified` on the pods before it writes the budget. Otherwise a label may be
+ * missing, and the budget then counts all ready pods instead.
  */
 export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | 'Keep' | 'Remove' {
   const { pods, status, name, spec } = view;

@@ -389,7 +389,7 @@ function checkProof(evidence: Evidence): Finding[] {
     return [
       finding(
         'Undetermined',
-        "No start has shown yet that a pod's restore container can reach the other safekeepers.",
+        "It is not known yet whether a pod's restore container can reach the other safekeepers. That is tested when a pod starts.",
         fix,
       ),
     ];

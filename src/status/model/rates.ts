@@ -84,7 +84,7 @@ export function recoveryBar({ bytesDone = 0, bytesExpected = 0 }: RecoveryEntry,
 export function describeRecovery(key: string, recovery: RecoveryEntry, { nowMs, rateOf }: ViewContext): string {
   const { donor, attempt, forced, nextAttemptAt, startedAt } = recovery;
   const waitMs = Date.parse(nextAttemptAt ?? '') - nowMs;
-  const extra = forced ? ', forced' : '';
+  const extra = forced ? ', forced (may lose commits)' : '';
   if (!Number.isNaN(waitMs)) {
     const when = waitMs > 0 ? `in ${formatAge(waitMs)}` : 'now';
     return `from ${donor}: attempt ${attempt} failed, the next one ${when}${extra}`;

@@ -38,5 +38,9 @@ export function answerPageservers({ spec, status }: SafekeeperCluster): Answer {
     (pods === undefined
       ? 'The pageservers that the storage controller names'
       : `The pods with ${formatSelector(pods.selector)}`);
-  return answer('green', 'Named', `${which}${autoRescue === true ? ', with autoRescue' : ''}.`);
+  return answer(
+    'green',
+    'Named',
+    `${which}${autoRescue === true ? '. The operator may start a rescue without asking you (autoRescue)' : ''}.`,
+  );
 }

@@ -18,7 +18,7 @@ export function unseenMessage({ metadata }: SafekeeperTimeline | SafekeeperClust
 
 export type ReplacementProgress = NonNullable<SafekeeperClusterStatus['replacements']>[number];
 
-/** `812 of 1,000 timelines copied, 12 computes need their new list; held up: safekeeper 4 does not answer`. */
+/** `812 of 1,000 timelines copied, 12 computes need the new list of safekeepers; held up: safekeeper 4 does not answer`. */
 export function describeReplacement(replacement: ReplacementProgress): string {
   const { problem } = replacement;
   return describeProgress(replacement) + (problem === undefined ? '' : `; held up: ${printable(problem)}`);
@@ -28,5 +28,5 @@ function describeProgress({ timelines, copied, waiting }: ReplacementProgress): 
   if (timelines === 0) return 'no timeline has begun to move';
   const moved = `${formatCount(copied)} of ${countOf(timelines, 'timeline')} copied`;
   if (waiting === 0) return moved;
-  return `${moved}, ${waiting === 1 ? '1 compute needs its' : `${formatCount(waiting)} computes need their`} new list`;
+  return `${moved}, ${waiting === 1 ? '1 compute needs' : `${formatCount(waiting)} computes need`} the new list of safekeepers`;
 }

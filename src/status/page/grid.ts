@@ -49,7 +49,7 @@ function columnHead({ id, url, timelines, facts, state, style }: SafekeeperView)
 function groupRow(group: TimelineGroup, columns: readonly SafekeeperView[], context: ViewContext): Html {
   const { example, severity, count } = group;
   const isHealthy = severity === 'Redundant';
-  const state = `${isHealthy ? 'Redundant' : describeState(example)}${needsNewList(example) ? ', compute needs its new list' : ''}`;
+  const state = `${isHealthy ? 'Redundant' : describeState(example)}${needsNewList(example) ? ', but its compute needs the new list of safekeepers' : ''}`;
   // The timelines of a group can have different messages, for example with different donors. So link to the one whose message is shown.
   const whose =
     count === 1

@@ -150,7 +150,7 @@ test('an address that still answers is in use, even if the list of pods lacks it
   expect(seen).toMatchObject({
     conflicts: [2],
     moved: [],
-    why: 'X responds with id 2, which may still be in use at B',
+    why: 'X responds with id 2, but the old process of that safekeeper may still run at B',
   });
   at.B = 7;
   expect(await refresh({ a: 'u1@A', x: 'u9@X', c: 'u3@C' })).toMatchObject({ conflicts: [], moved: [2] });

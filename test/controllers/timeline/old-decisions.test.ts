@@ -32,7 +32,7 @@ test('an accepted loss does not accept the next one when the object was restored
   world.startOperator();
   const again = await world.untilTimeline(1, 'the same loss', isLost);
   expect(again.status).toMatchObject({ proposal: { id }, lastHandledForceDonor: id });
-  expect(again.status?.message).toContain('Remove it and set it again');
+  expect(again.status?.message).toContain('remove the annotation and set it again');
   await world.pass(40);
   expect(world.pulls()).toHaveLength(before);
 

@@ -131,7 +131,7 @@ describe('the successor of a safekeeper', () => {
   test('gets nothing while the other one may only be restarting', () => {
     expect(planOf(MISSING, {}, 30_000)).toMatchObject({
       kind: 'Wait',
-      message: expect.stringContaining('Safekeeper 4 replaces 3') as string,
+      message: expect.stringContaining('Safekeeper 4 replaces safekeeper 3') as string,
     });
   });
 

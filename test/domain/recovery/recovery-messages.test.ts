@@ -106,7 +106,7 @@ test('an offer to accept a loss says how much WAL that is, and what else may sti
     'Safekeeper 5 may still run, and a compute may keep writing to it',
   );
   expect(message({ 1: OK, 2: LOST, 3: LOST, 4: SILENT, 5: SILENT, 6: LOST, 7: LOST })).toContain(
-    'Safekeepers 4 and 5 may still run, and a compute may keep writing to them. Stop them first. With the annotation you confirm that they are stopped.',
+    'Safekeepers 4 and 5 may still run, and a compute may keep writing to them. Stop them first. By setting the annotation force-donor, you confirm that they are stopped.',
   );
 });
 

@@ -200,7 +200,7 @@ describe('what is being done, and until when', () => {
     ];
     const scene = withStatus(healthy(1), { replacements });
     const text = ask('work', scene);
-    expect(text).toContain('812 of 1,000 timelines copied, 2 computes need their new list');
+    expect(text).toContain('812 of 1,000 timelines copied, 2 computes need the new list of safekeepers');
     expect(text).toContain('10 of 10 timelines copied.');
     expect(text).toContain('no timeline has begun to move');
     expect(text).toContain('9 of 10 timelines copied; held up: safekeeper 8 does not exist');

@@ -101,7 +101,7 @@ test('computes that need their new list have a row, and the value is behind it',
     timelineObject('told', { ...redundantStatus(), replacement: { ...replacement, computeHasList: true } }),
   ];
   const scene = { ...healthy(2), timelines };
-  expect(rowsOf(page(scene))[0]).toContain('moved Redundant, compute needs its new list');
+  expect(rowsOf(page(scene))[0]).toContain('moved Redundant, but its compute needs the new list of safekeepers');
   for (const text of [list(scene, {}), details(scene)]) expect(text.match(/sk-4:5454/g)).toHaveLength(1);
   expect(details(scene)).toContain('has not changed this timeline&#39;s safekeepers: it is busy');
 });

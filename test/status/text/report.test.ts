@@ -162,7 +162,7 @@ describe('the report', () => {
     );
     const { bytesDone: _unknown, ...silent } = recovery!;
     const lines = report(overview([], [timelineObject('a', { ...status, recovery: { ...silent, forced: true } })]));
-    expect(lines.at(-2)).toMatch(/░{10} {2}from 1: copying 200 MiB for 10s, forced$/);
+    expect(lines.join('\n')).toMatch(/░{10} {2}from 1: copying 200 MiB for 10s,\s+forced \(may lose commits\)$/m);
   });
 
   test('warns of stopping another safekeeper while timelines have no replica to spare', () => {
@@ -268,7 +268,7 @@ describe('the width of a terminal', () => {
       '    id 1  Present  ██████████  0/4F00028  term 7  committed 0/4F00028',
       '                               as of 60s ago',
       '    id 2  Lost     ██░░░░░░░░  from 1: 50.0 MiB of 200 MiB, 5.0 MiB/s,',
-      '                               30s left, attempt 12, forced',
+      '                               30s left, attempt 12, forced (may lose commits)',
       '    id 3  Present  ██████░░░░  0/3F00028  −16.0 MiB  term 7',
       '                               committed 0/3F00028  as of 60s ago',
       '       Failed to recover safekeeper 2 from safekeeper 1 after 12s, 3h ago',

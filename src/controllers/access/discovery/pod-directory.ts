@@ -139,7 +139,7 @@ export class PodDirectory {
           former === undefined
             ? { problem: `${url} and ${second?.pod.url} both respond with id ${id}` }
             : {
-                problem: `${url} responds with id ${id}, which may still be in use at ${former}`,
+                problem: `${url} responds with id ${id}, but the old process of that safekeeper may still run at ${former}`,
                 hasFormerProcess: true,
               },
         );
