@@ -147,8 +147,8 @@ export class Observer {
   }
 
   /**
-   * Updates the caches after an attempt to write the PodDisruptionBudget. A refused write suggests that somebody has added an admission
-   * policy, so the dry run that tests for such policies is repeated.
+   * Takes note of an attempt to write the PodDisruptionBudget. If the API server has begun to refuse the write, somebody may have added an
+   * admission policy. The operator then repeats its dry run of blocking all evictions, to see whether that is refused too.
    */
   followBudget(hasWritten: boolean, refusal: string | undefined): void {
     if (hasWritten) this.recent.budgets.forget();
@@ -171,9 +171,8 @@ export class Observer {
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
     const protection = view.status.protection ?? NOTHING_YET;
     const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
-    // A pod annotation tells `restore` each timeline's WAL position, so that `restore` can notice a volume that went back to a snapshot.
-    // That can happen to a volume only while its safekeeper is down. So while all safekeepers are up, save writes by keeping the old
-    // positions.
+    // `restore` notices that a volume went back to a snapshot by comparing it with the WAL positions in a pod annotation. A volume can go
+    // back only while its safekeeper is down. So while all safekeepers are up, do not update the positions, which saves writes.
     const areAllUp = neededIds(view).every((id) =>
       view.pods.some((pod) => idOf(view, pod) === id && isServing(view, pod)),
     );
@@ -279,9 +278,9 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Read the StatefulSets and Deployments again whenever the pods or the spec change, because a stale copy could hide a rollout. If
-    // `guardRollouts` has just been turned off, the operator would then stop guarding pods that still await their update, and Kubernetes
-    // could delete them all at once.
+    // Read the StatefulSets and Deployments again whenever the pods or the spec change, because a stale copy could hide a rollout. That is
+    // dangerous if `guardRollouts` is turned off during the rollout: the operator would stop guarding the outdated pods too early, and
+    // Kubernetes could delete them all at once.
     const versions = [
       round.object.metadata.generation,
       pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),

@@ -31,8 +31,8 @@ export interface Plan {
   readonly findings: readonly Finding[];
   readonly budget: BudgetPlan | 'Keep' | 'Remove';
   /**
-   * The PodDisruptionBudget to write instead of `budget` if the operator cannot label the pods. `budget` may depend on the label
-   * `verified`, which marks the pods whose safekeeper was seen with all its replicas.
+   * The PodDisruptionBudget to write if the operator fails to label the pods. The usual one, `budget`, cannot be used then, because it may
+   * rely on the pods' label `verified`.
    */
   readonly unlabelledBudget: Plan['budget'];
   /** The labels and annotations that each pod should have. Undefined without the permission to change pods. */
@@ -74,9 +74,9 @@ export function plan(seen: Observed): Plan {
 }
 
 /**
- * Stops the operator from evicting pods for a rollout while the admission policy for `guardRollouts` is missing. Without that policy,
- * Kubernetes replaces the pods itself, and the operator must not take down further ones. The pods therefore get the state `Released`, for
- * which no rollout is planned. Pods that a person has to restart (`OnDelete`) keep their state.
+ * The pods' rollout states to plan with. `guardRollouts` needs an admission policy that keeps Kubernetes from replacing the pods itself.
+ * While that policy is missing, the operator must not evict pods for a rollout on top of those that Kubernetes takes down. So the pods get
+ * the state `Released`, which excludes them from the operator's rollouts. Pods that only a person restarts (`OnDelete`) keep their state.
  */
 function guardedStates({ guard = 'Installed', rolloutStates }: Observed): RolloutStates {
   if (guard === 'Installed') return rolloutStates;
@@ -105,8 +105,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  // If a repair has just ended or changed, restart no pod until that is stored in the status. Only then can the operator plan the next
-  // repair. Without this wait, a rollout could restart a pod that needs a repair before that repair is planned.
+  // A repair has just ended or changed, but the status does not show that yet, so the next repair cannot be planned. Restart no pod
+  // meanwhile. Otherwise a rollout could restart a pod whose repair has yet to be planned.
   if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
@@ -146,8 +146,8 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs, states: Roll
 function hasUnfitTemplate(observed: Observed, pod: Pod, state: RolloutState | undefined): boolean {
   const rehearsal = rehearsalOf(observed, pod);
   if (rehearsal?.restore !== 'Template') return false;
-  // Predict the next pod from the running pod if that is up to date, and otherwise from the template. The running pod is the better guide,
-  // because it includes changes by webhooks, such as an image name that points at a mirror.
+  // If the running pod matches the current template, assume that its replacement will look the same. That is more accurate than reading the
+  // template, which lacks the changes that webhooks make, such as pointing the image at a mirror.
   const next = state === 'Current' || state === 'Unproven' ? pod : rehearsal.next;
   return !mayReadStorage(pod, next, observed.pods, observed.operator?.image);
 }

@@ -7,7 +7,7 @@ import type { ObjectKey } from '../kube/object.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { Blocker, LastingBlocker } from './disruptions/blocker.ts';
 
-/** The repairs that are needed, by safekeeper id. The repair of a crashing safekeeper names no timeline. */
+/** The repairs that are needed, by safekeeper id. If a safekeeper needs a repair because it keeps crashing, `timelines` is empty. */
 export type WantedRepairs = ReadonlyMap<number, Trouble>;
 export type Trouble = {
   readonly timelines: readonly string[];
@@ -19,10 +19,7 @@ export type Trouble = {
   readonly together?: readonly number[];
 };
 
-/**
- * Whether and how one safekeeper's pod can be restarted to repair its bad replicas. The status of each affected timeline shows this
- * information to the user.
- */
+/** What stands in the way of restarting one safekeeper's pod for a repair. The user sees it in the status of each affected timeline. */
 export interface RepairOutlook {
   /** The pod's name. Undefined while the safekeeper has none, or if it is listed by URL. */
   readonly pod?: string;
@@ -37,8 +34,8 @@ export interface RepairOutlook {
   /** Set if the safekeeper has a bad replica, and no commit can be lost while it is stopped for a moment. */
   readonly mayPause?: boolean | undefined;
   /**
-   * Set if a timeline needs this safekeeper for its quorum, but a person can still stop the safekeeper safely. The person must first stop
-   * the computes of all timelines that lack a replica.
+   * Set if a person can safely stop this safekeeper, but only after stopping the computes of all timelines that lack a replica. While those
+   * computes run, a timeline needs this safekeeper for its quorum.
    */
   readonly mayPauseIdle?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
@@ -79,8 +76,8 @@ export interface ScannedCluster {
    */
   readonly isInForce: (timeline: string, decision: string) => boolean;
   /**
-   * Tells the cluster controller whether and how each safekeeper's bad replicas can be repaired, for display in the timelines' statuses.
-   * `refusalOfAll` says why `repair --all` would refuse.
+   * Tells the cluster controller what stands in the way of each safekeeper's repair, so that the timelines' statuses can show it.
+   * `refusalOfAll` says why the command `repair --all` would refuse.
    */
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>, refusalOfAll: Blocker | undefined) => void;
   /**

@@ -18,9 +18,9 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods') return {};
   const { selector } = source.pods;
-  // A safekeeper that was replaced (`spec.replace`) must never run again. `restore` stops it from starting, but only if the webhook has
-  // told `restore` about the replacement. So with `failurePolicy: Fail`, add the old safekeeper's claim to `awaitedClaims`. No pod that
-  // uses the claim can then be created while the webhook is down.
+  // A safekeeper that was replaced (`spec.replace`) must never run again. `restore` stops it from starting, but only in a pod that has gone
+  // through the webhook. So with `failurePolicy: Fail`, no pod that uses the old safekeeper's claim may be created while the webhook is
+  // down. Listing the claim in `awaitedClaims` ensures that.
   const replaced = protection?.failurePolicy === 'Fail' ? identities.filter(({ id }) => isReplaced(evidence, id)) : [];
   const claims = [...awaitedClaims(evidence, nowMs), ...replaced.flatMap(({ claim }) => claim ?? [])];
   return {
@@ -33,19 +33,19 @@ export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
             guardedClaim: guardedClaim(evidence),
           }
         : undefined,
-    // Also send evictions to the webhook if the PodDisruptionBudgets cannot be read. Somebody else's budget may select the pods, in which
-    // case the operator cannot use its own budget to guard evictions.
+    // The webhook has to guard evictions if somebody else's PodDisruptionBudget selects the pods, because the operator cannot use its own
+    // budget then. If the budgets cannot be read, assume that there is such a budget.
     evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
     heldPods: evictionWebhook === undefined ? [] : heldPods(evidence),
   };
 }
 
 /**
- * Tells the webhook which claim is getting a new volume, and which nodes that volume must avoid because other safekeepers are there. The
- * webhook refuses those nodes until the new pod is scheduled.
+ * The claim that is getting a new volume, and the nodes that the volume must avoid because other safekeepers are there. The webhook refuses
+ * those nodes until the new pod is scheduled.
  *
- * This applies only to replacements by the operator, not to those by `repair --new-disk`. If the scheduler keeps choosing a refused node,
- * somebody has to create the pod again with a node affinity once a node is free. The command has exited by then.
+ * A replacement by `repair --new-disk` is not guarded. The scheduler may keep choosing a refused node, and the pod must then be created
+ * again with a node affinity. The operator does that for its own replacements, but the command would already have exited.
  */
 function guardedClaim(evidence: Evidence): GuardedClaim | undefined {
   const own = disksUnderWay(evidence, evidence.nowMs).find((disk) => disk === evidence.status.internal?.newDisk);

@@ -54,10 +54,10 @@ function foresee(
 ): Withheld | undefined {
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // Leave `restore` out of new pods if its image seems to need a missing pull secret, and no pod has pulled the image.
+  // The image of `restore` seems to need a pull secret that is missing. Leave `restore` out, unless some pod has pulled the image anyway.
   //
-  // The exception is while all pods are gone or still starting, and no pull has failed yet. The previous decision then stands, because
-  // after such an outage a disk is especially likely to need `restore`.
+  // Right after a full outage, however, no pod may have tried the pull yet, and a disk is especially likely to need `restore`. So do not
+  // begin to leave it out while all pods are gone or still waiting for their first pull.
   const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
   if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
     return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
@@ -66,10 +66,10 @@ function foresee(
 }
 
 /**
- * The operator's last eviction of a pod, if that eviction has no result yet, such as that the safekeeper is back.
+ * The operator's last eviction of a pod, if the operator is still waiting for its outcome.
  *
- * Only the evicted pod may be created again without `restore`, if `restore` keeps it from starting. That is safe, because its safekeeper
- * was seen with its replicas just before the eviction. Any other pod that cannot start may have an empty disk, and so must keep `restore`.
+ * A pod's failure to start is blamed on `restore` only after such an eviction. The safekeeper was then just seen with its replicas, so it
+ * can safely start without `restore`. Any other pod that fails to start may have an empty disk, and so may need `restore`.
  */
 export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
   const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
@@ -93,8 +93,8 @@ export function findStuck(evidence: Evidence): Stuck | undefined {
   const disk = judgeDisk(evidence, pod, Date.parse(at));
   if (disk === 'MayDiffer' || whyNotRestartable(evidence, pod) !== undefined) return undefined;
   if (cannotPullRestore(pod)) return { safekeeper, pod, reason: 'ImageNotPullable' };
-  // Blaming `restore` for the failure makes the operator start the pod without `restore`, which is unsafe on an empty disk. An empty disk
-  // may even be the reason for the failure. So blame `restore` only if the pod has the same disk as before the eviction.
+  // The new pod has not started. If `restore` is blamed, the operator starts the pod without `restore`. That is unsafe on an empty disk,
+  // and an empty disk may be the very reason for the failure. So blame `restore` only if the disk is the same as before the eviction.
   const message = disk === 'Same' ? describeFailure(evidence, pod) : undefined;
   return message === undefined ? undefined : { safekeeper, pod, reason: 'RestoreDoesNotRun', message: cut(message) };
 }
@@ -118,8 +118,8 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 /**
  * Describes why the `restore` container cannot run in this pod. Returns undefined if the container is still at work, or has succeeded.
  *
- * It also returns undefined if `restore` has failed but left a report, which proves that it can run. The fault then lies with the disk,
- * because `restore` never holds back a safekeeper whose disk is intact.
+ * A failure does not count if `restore` has written a report on it. `restore` did run then, and the problem is the disk: `restore` never
+ * keeps a safekeeper with an intact disk from starting.
  */
 // oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {
@@ -129,7 +129,7 @@ function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | unde
   if (parseRestoreReport(ended?.message ?? '') !== undefined) return undefined;
   if (ended !== undefined)
     return ended.exitCode === 0 ? undefined : `it exited with code ${ended.exitCode} (${ended.reason ?? 'Error'})`;
-  // `restore` serves no TLS, so expect a response from it only if the cluster uses plain HTTP.
+  // While `restore` runs, it responds to the operator's scans, but only over plain HTTP. So with HTTPS, its silence is no sign of failure.
   const wouldRespond = spec.source.kind === 'pods' && spec.source.pods.scheme === 'HTTP';
   const isSilent = wouldRespond && restoring?.has(pod.metadata.uid ?? '') !== true;
   if (running !== undefined) return isSilent ? 'the container neither ended nor responded' : undefined;

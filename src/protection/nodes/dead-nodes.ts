@@ -308,9 +308,10 @@ function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutc
 }
 
 /**
- * The new value of `status.internal.newDisk`, the operator's last decision to replace a volume. The operator replaces at most one volume an
- * hour, counted from that decision. So the decision is kept after the replacement has finished. It is removed if the replacement is refused
- * before anything was deleted, because such an attempt should not count.
+ * Returns the decision to replace a volume, as it should be stored in `status.internal.newDisk` after this step.
+ *
+ * The stored decision also enforces the limit of one replacement an hour, so it stays after the replacement has finished. If the
+ * replacement is refused before anything was deleted, the decision is removed and does not count towards that limit.
  */
 function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
   const { decided, nowMs } = facts;

@@ -104,7 +104,10 @@ export function earlierDisk(view: ClusterView, id: number): NewDisk | undefined 
   return [...ordersIn(view.orderedDisk), view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
 }
 
-/** The time since which both the safekeeper's node is back and its pod exists, so that the pod could start. NaN while the node is down. */
+/**
+ * The earliest time at which the safekeeper could have started after an outage: when its node came back, or when its pod was created,
+ * whichever is later. NaN while the node is down.
+ */
 export function startableSinceMs(view: ClusterView, { safekeeper, backSince = '' }: Outage): number {
   const created = podsOf(view, safekeeper).flatMap(({ metadata }) => metadata.creationTimestamp ?? []);
   return Math.max(...[backSince, ...created].map((time) => Date.parse(time)));

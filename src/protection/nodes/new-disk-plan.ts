@@ -107,14 +107,14 @@ function decide(facts: DiskFacts): DiskStep {
 }
 
 /**
- * The earliest time at which the operator may replace the volume: `replaceVolumesAfter` after the safekeeper stopped. NaN while the
- * safekeeper may still be running. If the node has come back, the operator waits longer, to give the node time to start the pod.
+ * The earliest time at which the operator may replace the volume. That is the time at which the safekeeper stopped, plus the delay
+ * `replaceVolumesAfter`. If the node has come back, the operator waits longer, so that the node can start the pod. NaN while the safekeeper
+ * may still be running.
  */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
-  // The delay counts from the time at which the safekeeper is known to have stopped. On a cordoned node, that is the start of the outage,
-  // because the kubelet has confirmed the end of the process. On any other node, it is the time since which the safekeeper has shown no
-  // sign of life (`silentSince`).
+  // Find out when the safekeeper stopped. If its node is only cordoned, the kubelet has confirmed the stop, so take the start of the
+  // outage. Otherwise take the time at which the operator first found no sign of life.
   const endedAt = outage?.state === 'Cordoned' ? outage.since : outage?.silentSince;
   const dueMs = Date.parse(endedAt ?? '') + delayMs;
   return outage?.backSince === undefined
@@ -137,10 +137,11 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
 }
 
 /**
- * The next step of a volume replacement while the new pod is not scheduled. Usually the step is to wait.
+ * Plans the next step of a volume replacement while the new pod is waiting for a node. Usually the step is to wait.
  *
- * But waiting does not help if the scheduler keeps choosing another safekeeper's node. If that may happen, the step stores a list of nodes
- * to avoid. A later step deletes the pending pod, so that it is created again with a node affinity that excludes those nodes.
+ * But the pod may wait for ever, if the scheduler keeps choosing another safekeeper's node and our webhook keeps refusing that node. If
+ * there is such a risk, the step stores a list of nodes to avoid. A later step deletes the pod, so that it is created again with a node
+ * affinity that excludes those nodes.
  */
 function awaitNode(facts: DiskFacts, claim: Claim, decided: NewDisk): DiskStep {
   const placement = facts.operator === undefined ? undefined : placeByNames(facts, claim, decided);
@@ -188,8 +189,7 @@ function whyNeeded({ view, id, decided, acceptsLoss, nextPodProblem, nowMs }: Di
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
   const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
-  // Check here whether timelines need the disk, and whether `restore` would refill the new disk. The call of `blockersOf` above makes the
-  // same two checks, but it is skipped while the safekeeper has no pod.
+  // The first two checks below repeat checks of `blockersOf`, because that function is not called for a safekeeper without a pod.
   return (
     objectionOf(purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined, 'Indispensable') ??
     objectionOf(nextPodProblem) ??
@@ -294,7 +294,7 @@ function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: 
 /**
  * Whether the safekeeper's node is up again but has lost the disk, as when a new or wiped machine registers under the old node's name.
  *
- * The result is false if the node came back only after the operator had decided to replace the volume. That cancels the replacement.
+ * If the node came back after the decision to replace the volume, the result is always false, so that its return cancels the replacement.
  */
 function isBackWithoutDisk(facts: DiskFacts): boolean {
   const { outage, decided } = facts;
@@ -318,8 +318,8 @@ function isNewerThan(volume: DiskFacts['volume'], node: Node | undefined): boole
 function whyTooSoon(facts: DiskFacts): string | undefined {
   const { view, claim, decided, nowMs } = facts;
   if (decided !== undefined || isHomeGivenUp(facts) || isNewMachine(facts)) return undefined;
-  // The operator replaces at most one volume an hour, and counts replacements by `repair --new-disk` too. But if that command was
-  // interrupted while replacing this same claim, do not count it, so that the operator can finish the job.
+  // A replacement by `repair --new-disk` counts towards the limit too. The exception is an interrupted replacement of this same claim,
+  // which the operator should be able to finish.
   const order = view.orderedDisk?.claimUid === claim?.metadata.uid ? undefined : view.orderedDisk;
   const last = [view.status.internal?.newDisk, order].find(
     (each) => Math.abs(nowMs - Date.parse(each?.decidedAt ?? '')) < REPLACEMENT_INTERVAL_MS,
@@ -330,7 +330,7 @@ function whyTooSoon(facts: DiskFacts): string | undefined {
 }
 
 function whyWidespread({ nodes }: DiskFacts, home: string, sinceMs: number): string | undefined {
-  // Leave out nodes that are down and cordoned, because they were drained and switched off on purpose.
+  // A node that is both down and cordoned was drained and switched off on purpose. Do not count it as a sign of a widespread failure.
   const others = nodes.filter(
     (node) => node.metadata.name !== home && (isUp(node) || node.spec?.unschedulable !== true),
   );

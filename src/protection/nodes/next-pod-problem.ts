@@ -34,8 +34,11 @@ export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): stri
 }
 
 /**
- * Why the safekeeper's new pod might not refill its empty disk. The operator asks this before it replaces a volume by itself, and requires
- * a dry run in which the new pod got `restore`. If the safekeeper has no pod now, a dry run for any other safekeeper is enough.
+ * Checks that the safekeeper's new pod would refill its empty disk, before the operator replaces a volume by itself. Returns the reason if
+ * that is doubtful.
+ *
+ * As proof, a dry run must have shown that the new pod gets `restore`. If this safekeeper has no pod to base a dry run on, the dry run of
+ * another safekeeper counts.
  */
 export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
   const { status, rehearsals = [], registration } = evidence;

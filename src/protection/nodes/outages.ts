@@ -210,9 +210,8 @@ function whileUp(
 }
 
 /**
- * Records in the outage whether the safekeeper still seems to run, for example because other safekeepers get messages from it. `heard` is
- * the result of the last such check. If that check was inconclusive, or none has run since the operator started, the earlier result in
- * `before` is kept.
+ * Adds to the outage the result of the last search for signs that the safekeeper still runs (`heard`). If that search was inconclusive, or
+ * there has been none since the operator started, the earlier result in `before` is kept.
  */
 function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | undefined, nowMs: number): Outage {
   if (outage.state === 'Cordoned') return outage;

@@ -76,13 +76,11 @@ export function placeNextPod(facts: DiskFacts, claim: Claim): Result<Placement, 
 }
 
 /**
- * Switches a pending pod from a topology spread constraint to an explicit list of nodes to avoid. Returns undefined if the pod should keep
- * the constraint.
+ * Helps a new pod that the scheduler keeps trying to put on another safekeeper's node. That can happen while the other safekeeper has no
+ * pod: its node then looks free to a topology spread constraint, although our webhook refuses that node (claim-guard.ts).
  *
- * The constraint counts only existing pods, so the node of a safekeeper that has lost its pod looks free. The scheduler may choose that
- * node again and again, although our webhook refuses it each time (claim-guard.ts).
- *
- * The switch waits until a suitable node is free, because the autoscaler Karpenter adds no node for a pod whose affinity lists node names.
+ * Returns an explicit list of nodes to avoid, to replace the constraint. Returns undefined if the constraint should stay. It stays at least
+ * until a suitable node is free, because the autoscaler Karpenter adds no node for a pod whose affinity lists node names.
  */
 export function placeByNames(facts: DiskFacts, claim: Claim, decided: Placement): Placement | undefined {
   const hasNode = (claim.metadata.annotations?.[SELECTED_NODE] ?? claim.spec.volumeName ?? '') !== '';
@@ -111,11 +109,12 @@ export function isHomeGivenUp(facts: DiskFacts): boolean {
 }
 
 /**
- * Whether the old claim may be deleted although no node fits the new pod yet. That can be allowed only in two cases:
- * - An autoscaler can add a node. It will not do so while the old claim ties the pod to the old node.
+ * Whether the operator may delete the old claim although no node fits the new pod yet, and let the pod wait for a new node. One of these
+ * must hold:
+ * - There is an autoscaler. It adds a node only once the old claim no longer ties the pod to the old node.
  * - The old node is gone for good, so its disk will not return.
  *
- * It is never allowed if the user has accepted the finding `MajorityOnOneNode`, and so would rather share a node than wait for a new one.
+ * The result is false if the user has accepted the finding `MajorityOnOneNode`, and so would rather share a node than wait.
  */
 function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
   const { view, next, autoscaler } = facts;
@@ -135,10 +134,10 @@ function namesItsNode({ spec }: Pod): boolean {
 }
 
 /**
- * Keeps the new pod off the other safekeepers' nodes with a topology spread constraint, instead of a list of nodes to avoid. The reason is
- * that the autoscaler Karpenter adds no node for a pod whose affinity lists node names.
+ * The autoscaler Karpenter adds no node for a pod whose affinity lists node names. So this function switches from the list of nodes to
+ * avoid to a topology spread constraint, which also keeps the new pod off the other safekeepers' nodes.
  *
- * The list stays if the constraint would exclude different nodes. For example, the constraint overlooks a safekeeper that has no pod now.
+ * It switches only if both exclude the same nodes. They differ if, for example, another safekeeper has no pod for the constraint to count.
  */
 function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
   const taken = nodesWithPeerPods(facts);
@@ -179,8 +178,10 @@ function volumeOf({ volumes }: DiskFacts, { spec }: Claim): PersistentVolume | u
 }
 
 /**
- * The nodes and zones that the new pod should avoid because other safekeepers are there. The safekeeper's current node and zone are always
- * allowed, for two reasons: staying there makes nothing worse, and a pod that is created before the old claim is gone can run nowhere else.
+ * The nodes and zones that the new pod should avoid because other safekeepers are there.
+ *
+ * The safekeeper's current node and zone are never on the list. Staying there makes nothing worse. And as long as the old claim exists, its
+ * volume keeps any new pod from running elsewhere.
  */
 function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   const { view, id, nodes } = facts;
@@ -192,7 +193,7 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   });
   const sets = memberSetsOf(view).filter((members) => members.includes(id));
   // Whether moving this safekeeper to the zone would give that zone a majority of some timeline's members. If the members are not known,
-  // assume so if exactly one other safekeeper is in the zone.
+  // assume that there are three, so that a second safekeeper in a zone creates the majority.
   const tipsOver = (zone: string) => {
     const there = others.filter((each) => each.zone === zone).map((each) => each.id);
     const countIn = (members: readonly number[]) => members.filter((each) => there.includes(each)).length;
@@ -220,9 +221,9 @@ function nodesOfOthers(facts: DiskFacts): string[] {
 }
 
 /**
- * The nodes of other safekeepers that have a volume but no pod. They are found by the names of their claims, because the operator may never
- * have seen these safekeepers. For example, an `OrderedReady` StatefulSet may have been waiting to create sk-2 since before the operator
- * was installed.
+ * Finds the nodes of other safekeepers that have a volume but currently no pod. The operator may never have seen such a safekeeper, if its
+ * pod has been missing since before the operator was installed. So this function looks for claims whose name differs from this claim's only
+ * in the final number.
  */
 function nodesOfIdleSiblings({ view, volumes, nodes }: DiskFacts, { metadata }: Claim): string[] {
   const stemOf = (name: string) => name.replace(/-\d+$/, '');

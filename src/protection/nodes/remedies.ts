@@ -50,8 +50,8 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, { mayGiveUp, rebooting }) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
   const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
-  // Advise giving up at most one disk. Skip safekeepers whose pod would not be created again: an `OrderedReady` StatefulSet creates no pod
-  // while one with a lower ordinal is down.
+  // Choose the one safekeeper whose disk the person should give up. Its pod must be able to come back, so skip a pod that an `OrderedReady`
+  // StatefulSet would not create again because a pod with a lower ordinal is down too.
   const first = offered.find(({ safekeeper }) =>
     podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
   );
@@ -79,8 +79,8 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
   const need = whyIndispensable(view, facts.outage.safekeeper);
   const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(withoutUnreachedPeers(view), facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
-  // Do not advise a new disk while this safekeeper's node may just be rebooting. If a new disk could lose commits, also wait for the
-  // rebooting nodes of other safekeepers, which may bring those commits back.
+  // Do not advise a new disk while this safekeeper's node may just be rebooting. If the old disk may have the last copy of some commits,
+  // also wait while any other safekeeper's node may be rebooting, because that safekeeper may have those commits too.
   const awaited = rebooting.find((id) => need !== undefined || id === facts.outage.safekeeper);
   if (awaited !== undefined) {
     const heldBy = `the node of safekeeper ${awaited} may just be rebooting, so that node gets ${REBOOT_MS / 60_000} minutes to come back`;
@@ -96,8 +96,8 @@ function judgeCommand(view: Evidence, facts: OutageFacts, { mayGiveUp, rebooting
 function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFacts): string | undefined {
   const id = outage.safekeeper;
   const [pod] = podsOf(view, id);
-  // If the claim is missing because an interrupted `repair --new-disk` has deleted it, the command would not refuse. It would continue with
-  // the remaining steps.
+  // An interrupted `repair --new-disk` may already have deleted the claim. Running the command again then finishes the replacement, so
+  // there is no refusal.
   if (disk !== undefined && disk.claim === undefined && earlierDisk(view, id) !== undefined) return undefined;
   if (claimNameOf(view, pod) === undefined) return `safekeeper ${id} has no pod with a PersistentVolumeClaim`;
   const doubt = doubtAboutNextPod(view);
@@ -149,8 +149,8 @@ function holdsBackPod(view: Evidence, id: number): boolean {
 }
 
 /**
- * Whether the pod is ready, but has sealed or bad replicas that need a repair. If another safekeeper's node is dead at the same time, the
- * two block each other: the repair waits for the dead safekeeper, which gets a new volume only after the repair.
+ * Whether the pod is ready, but has sealed or bad replicas that need a repair. This causes a deadlock if another safekeeper's node is dead.
+ * The repair has to wait until that safekeeper is back, but that safekeeper gets no new volume until the repair is done.
  */
 function awaitsRepair(view: Evidence, pod: Pod): boolean {
   const hasSeals = restoreReport(pod)?.sealed !== undefined && (entryOf(view, pod)?.lost ?? 0) > 0;
@@ -189,8 +189,8 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 }
 
 /**
- * Guesses whether an outage is just a pod restart, for an operator that lacks the permission to read Nodes (state `Unknown`). The guess is
- * yes, unless the scheduler reports that the pod is waiting for the node that has its volume.
+ * If the operator may not read Nodes (state `Unknown`), it cannot tell a dead node from a mere restart of the pod. This function then
+ * assumes a restart, unless the scheduler reports that the pod is waiting for the node that has its volume.
  */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
   return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);

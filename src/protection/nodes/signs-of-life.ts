@@ -53,8 +53,8 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
-  // A rising `peer_horizon_lsn` shows that all members are acknowledging WAL, including this safekeeper. The exception is a value that
-  // `restore` has lowered on purpose, to test whether a compute is alive. Such a value rises again even if this safekeeper is dead.
+  // A rising `peer_horizon_lsn` shows that all members are acknowledging WAL, so this safekeeper is alive. But the value is sometimes
+  // lowered on purpose, to test whether a compute is alive. Ignore it then, because it rises again even if this safekeeper is dead.
   if (
     before.some(
       (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,

@@ -111,8 +111,8 @@ export function podAfter(view: ClusterView, id: number | undefined, uid: string 
 }
 
 /**
- * Whether the cluster is new, that is, nothing suggests that it ever had a timeline. False if some pod has neither `restore` nor a known
- * safekeeper id. Such a pod may be older than the SafekeeperCluster, and may have had timelines.
+ * Whether the cluster is new: nothing suggests that it ever had a timeline. One such hint is an unidentified pod without `restore`, because
+ * that pod may have run, and had timelines, before the SafekeeperCluster was created.
  */
 export function isNewCluster(view: ClusterView): boolean {
   const { status, identities, pods } = view;
@@ -124,8 +124,9 @@ export function isNewCluster(view: ClusterView): boolean {
 }
 
 /**
- * The known member lists of the cluster's timelines, such as [1, 2, 3]. Timelines with a membership configuration are left out. If that
- * leaves no list, and exactly three current safekeepers have had timelines, those three are taken as the members.
+ * The distinct member lists, such as [1, 2, 3], of the timelines that have no membership configuration.
+ *
+ * If no such list is known, the result is a guess: the current safekeepers that have had timelines, provided that there are exactly three.
  */
 export function memberSetsOf(view: ClusterView): number[][] {
   const seen = (view.status.records?.groups ?? []).flatMap(({ isConfigured, members = [], membersWhenWhole = [] }) =>

@@ -61,8 +61,8 @@ export function learnIdentities(
   );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
-    // A safekeeper that is down loses its pod name or claim when a running safekeeper takes it over. But if the status already listed the
-    // name or claim for both safekeepers, both keep it. It is then ambiguous, and not enough to identify a pod.
+    // A running safekeeper may have taken over the pod name or claim of one that is down. Remove the name or claim from the one that is
+    // down, but only if the takeover is new. If the status already listed it for both, both keep it, and it then identifies neither.
     [...running].some(
       (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
     );
@@ -78,9 +78,9 @@ export function learnIdentities(
 }
 
 /**
- * Shortens each safekeeper's `acceptedLosses`, because the API server refuses a status that is too large. That list names the timelines for
- * which a person has accepted a loss of commits. Each safekeeper gets an equal share of the space. An entry that does not fit now is passed
- * to `restore` at a later restart of the pod.
+ * Shortens the lists of timelines for which a person has accepted a loss of commits (`acceptedLosses`), because the API server refuses a
+ * status that is too large. Each safekeeper's list gets an equal share of the space. `restore` gets the dropped entries at a later restart
+ * of the pod.
  */
 function withFittingDecisions(identities: Identity[]): Identity[] {
   const decidedCount = identities.filter(({ acceptedLosses }) => acceptedLosses !== undefined).length;
@@ -98,9 +98,9 @@ function bytesOf(value: object): number {
 }
 
 /**
- * Records which pod name and claim belong to a safekeeper, if a person has annotated the pod with that safekeeper's id. This lets the
- * operator recognize a replacement pod, which will lack the annotation. The disk's contents are unknown, so the safekeeper is assumed to
- * have had timelines.
+ * A person can name a pod's safekeeper id in an annotation, but the pod's replacement will lack that annotation. So this function stores
+ * the pod's name and claim under that id, and the operator recognizes the replacement by them. Nothing is known about the disk, so the
+ * safekeeper is assumed to have had timelines.
  */
 function withStated(identity: Identity, pod: Pod | undefined): Identity {
   const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;

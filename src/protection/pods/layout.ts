@@ -79,8 +79,8 @@ export function flagValue(container: Container, flag: string): string | undefine
   if (other !== undefined) return undefined;
   const value = written?.replaceAll(/\$(?:\(\w+\)|\{\w+\}|\w+)/g, (reference) => {
     const name = reference.replaceAll(/\W/g, '');
-    // Do not use the value from `env` if the container's script may overwrite the variable. That concerns only `$NAME` and `${NAME}`, which
-    // the shell expands. Kubernetes expands `$(NAME)` before the script runs.
+    // The container's script may overwrite a variable before the shell expands `$NAME` or `${NAME}`. The value in `env` cannot be trusted
+    // then. `$(NAME)` is not affected, because Kubernetes expands it before the script runs.
     const isAssigned = !reference.startsWith('$(') && mayAssign(container, name);
     return (isAssigned ? undefined : container.env?.findLast((each) => each.name === name)?.value) ?? reference;
   });

@@ -19,11 +19,11 @@ export interface Injection {
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /**
- * The ConfigMaps with the timelines' last known positions (the ledger), as sources of a projected volume. They are optional, because a
- * small cluster has only the first ConfigMap, and a pod must never wait for the operator to create one.
+ * The ledger's ConfigMaps, as sources of a projected volume. They are marked optional, because a small cluster has only the first of them,
+ * and a pod must never wait for the operator to create one.
  *
- * List these sources before the file `roster`, which tells `restore` its peers and is in the same volume. If two sources have the same file
- * name, the later one wins. In the other order, anybody who can write a ConfigMap could forge the roster.
+ * The same volume also has the file `roster`, which tells `restore` its peers. The roster must be listed after these sources, because a
+ * later source overwrites an earlier file of the same name. Otherwise anybody who can write a ConfigMap could forge the roster.
  */
 export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
@@ -108,9 +108,8 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
   ] as const;
   return references.flatMap(([flag, kind, from]) => {
     if (from === undefined) return [];
-    // Put a "+" into the credential's file name, because no ConfigMap key may contain that character. ConfigMaps are mounted in the same
-    // directory, with one file for each key. Without the "+", somebody could forge a missing credential by adding a key to one of those
-    // ConfigMaps.
+    // The credentials share a directory with the ledger's ConfigMaps, in which each key becomes a file. So somebody could forge a missing
+    // credential by adding a key to a ConfigMap. The "+" in the file name prevents that, because no ConfigMap key may contain it.
     const path = `credential+${flag}`;
     return { flag, path, source: { [kind]: { name: from.name, optional: true, items: [{ key: from.key, path }] } } };
   });

@@ -33,8 +33,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
     .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
   const known = identities.flatMap(({ id, slot, host, hadTimelines }) => {
     const other = others.find((each) => idOf(view, each) === id);
-    // Do not list the pod's own safekeeper as a peer, unless that safekeeper's previous pod still exists. `restore` needs that pod's
-    // address, to check that the old process has ended.
+    // A safekeeper is normally not listed as its own peer. But if its previous pod still exists, list that pod, so that `restore` can check
+    // that the old process has ended.
     if (id === ownId && other === undefined) return [];
     return [
       {

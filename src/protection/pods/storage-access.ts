@@ -11,7 +11,7 @@ export interface StorageAccess {
 }
 
 export interface PodStorageReader {
-  /** False if the running pod's `restore` has no access to remote storage, and only a new pod would have it. */
+  /** Whether the current pod's `restore` has access to remote storage. If false, the pod has to be replaced to get that access. */
   readonly hasAccess: boolean;
   /** Why `restore` could not read remote storage at the pod's last start. */
   readonly failure: RestoreFailure | undefined;
@@ -62,8 +62,8 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
 }
 
 /**
- * Says whether the pod's `restore` can read the safekeeper's remote storage, and why it last failed to. Undefined if `restore` has no
- * access, and a restart of the pod would not give it any.
+ * Describes the access that the pod's `restore` has to the safekeeper's remote storage. Undefined if `restore` has no access now, and would
+ * have none after a restart of the pod either.
  */
 export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
   const [safekeeper, restore] = [findSafekeeper(pod), findRestore(pod)];
@@ -84,9 +84,11 @@ export function hasStorageAccess(pod: Pod): boolean {
   const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
   if (safekeeper === undefined || told === undefined) return false;
   const shown = tableIn(storageAccessOf(safekeeper)?.env);
-  // If the pod's spec does not show the safekeeper's `--remote-storage`, trust the setting of `restore`: a person has probably made it. But
-  // distrust it if the safekeeper's start script has several values for that flag. Release 0.2.0 of the operator copied the first of them
-  // to `restore`, and that may be the wrong one.
+  // If the safekeeper's `--remote-storage` cannot be read from the pod's spec, there is nothing to compare with. Assume then that a person
+  // has configured `restore` correctly.
+  //
+  // The exception is a start script with several values for that flag. Release 0.2.0 of the operator gave `restore` the first value, which
+  // may be the wrong one.
   return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
 }
 
@@ -200,10 +202,11 @@ function mountsOf(container: Container, paths: readonly string[]): VolumeMount[]
 const COMPARING_REVISION = 3;
 
 /**
- * Whether a rescue may restart `pod`, so that `restore` fetches WAL from remote storage. Old versions of `restore` must not do that. They
- * do not check that the fetched WAL has the pageserver's history, so the pageserver could read wrong WAL before the operator intervenes.
+ * Whether a rescue may restart `pod` to have `restore` fetch WAL from remote storage.
  *
- * The version is checked for both `pod` and its planned replacement `next`, because a StatefulSet may still use the old pod template.
+ * That needs a recent version of `restore`. Old versions do not check that the fetched WAL belongs to the pageserver's history, so the
+ * pageserver could read wrong WAL. Both `pod` and its planned replacement `next` must have a recent version, because a StatefulSet may
+ * create the pod again from the old template.
  */
 export function mayReadStorage(pod: Pod, next: Pod, pods: readonly Pod[], operatorImage: string | undefined): boolean {
   const hasReported = (each: Pod) => (restoreReport(each)?.revision ?? 0) >= COMPARING_REVISION;

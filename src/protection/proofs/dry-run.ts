@@ -45,8 +45,8 @@ export function dryRunName(pod: string): string {
 /**
  * Tests in a dry run whether the API server would admit the pod. Nothing is stored. Throws only if the signal is aborted.
  *
- * A ResourceQuota may refuse the dry run merely because the old pod still exists. Such a refusal is ignored if the new pod fits once the
- * old pod is gone. The old pod could be any of those in `replaced`, so this must hold for each of them.
+ * During the dry run, the old pod still exists and may fill a ResourceQuota. `replaced` lists the pods that could be the old pod. A quota's
+ * refusal is ignored if the new pod would fit no matter which of them is removed.
  */
 export async function dryRun(
   client: Client,
@@ -114,8 +114,8 @@ export async function dryRunInjection(
   if (result.pod?.metadata.annotations?.[podMarks.injectedBy] === BY_POLICY)
     return { kind: 'NotInjected', byPolicy: true };
   if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
-  // The dry run has returned no pod, because a quota stays full until the old pod is gone. So it is impossible to see whether the webhook
-  // has added `restore`. Check at least that the API server calls the webhook.
+  // A quota that is full until the old pod is gone has stopped the dry run. So there is no resulting pod in which to look for `restore`.
+  // Check at least that the API server calls our webhook.
   return (await isEchoed(client, pod, signal)) ? result : { kind: 'NotInjected' };
 }
 

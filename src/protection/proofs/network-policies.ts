@@ -71,8 +71,8 @@ export function blockingPolicies(
 }
 
 /**
- * The NetworkPolicies that may keep the pods from reaching each other. By default, a rule that the operator cannot evaluate is assumed not
- * to allow the connection. Pass `'Allowed'` as `inDoubt` to get only the policies that certainly block it.
+ * The NetworkPolicies that may keep the pods from reaching each other. The operator cannot evaluate every rule, so by default the result
+ * includes policies that only might block the connection. Pass `'Allowed'` as `inDoubt` to leave those out.
  */
 export function blockingPeers(
   policies: readonly NetworkPolicy[],
@@ -109,11 +109,11 @@ export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS):
 }
 
 /**
- * Builds a NetworkPolicy that lets the operator and `restore` reach the safekeepers. It supplements the user's policy `blocking`, which
- * keeps them out.
+ * The user's NetworkPolicy `blocking` keeps the operator or `restore` from reaching the safekeepers. This function builds a second policy
+ * that lets them in.
  *
- * On its own, the new policy would shut the computes out. So it selects only pods that the user's policy selects too, and is deleted
- * together with the user's policy.
+ * The second policy has no rule for computes, so it would shut them out of any pod that no other policy selects. It therefore selects only
+ * pods that `blocking` selects too, and is deleted together with `blocking`.
  */
 export function policyBeside(
   blocking: NetworkPolicy,

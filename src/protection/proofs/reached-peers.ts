@@ -15,8 +15,8 @@ export function hasReachedPeers(view: View): boolean {
 }
 
 /**
- * Returns the value for `status.internal.provenPodDigest`, which remembers that `restore` has reached another safekeeper. The value is a
- * digest of the containers of the pod in which that succeeded. If no current pod reports such a success, the stored value stays.
+ * The digest of a pod whose `restore` has reached another safekeeper. If no current pod reports that, this is the digest of an earlier pod,
+ * as stored in `status.internal.provenPodDigest`.
  */
 export function digestOfProvenPod({ pods, status }: View): string | undefined {
   const pod = pods.find((each) => (restoreReport(each)?.proof?.reached ?? 0) > 0);

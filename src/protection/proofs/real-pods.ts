@@ -46,10 +46,8 @@ export function overruleByRealPods(
 }
 
 /**
- * The error message of a refused dry run, without the pod's name. Undefined if the dry run was not refused.
- *
- * Callers look for refusals that may affect only dry runs. So the result is also undefined if the cause is an unreachable webhook or a full
- * quota, which affect real pods too.
+ * The message with which the API server refused the dry run, without the pod's name. Undefined unless the refusal may be limited to dry
+ * runs. An unreachable webhook or a full quota does not count, because it blocks real pods too.
  */
 function refusalOf({ admission, next }: Rehearsal): string | undefined {
   if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;

@@ -113,8 +113,8 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
 }
 
 /**
- * The existing pods that the new pod `next` could replace. Replacing one frees its share of a ResourceQuota. The list is empty while a
- * safekeeper's pod is missing, because the new pod then comes on top of all existing pods.
+ * The pods that the new pod `next` could replace. The replaced pod would make room for `next` in a ResourceQuota. If a safekeeper has no
+ * pod now, the list is empty, because `next` may be that missing pod and replace none.
  */
 export function replacedBy(view: ClusterView, next: Pod): Pod[] {
   return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];

@@ -14,7 +14,7 @@ export interface PodMutation {
   /** JSON Patch. */
   readonly patch: readonly object[];
   readonly warning?: string;
-  /** The message with which the webhook refuses the pod. Set only if the operator's own dry run has asked for a refusal (`Echo`). */
+  /** If set, the webhook refuses the pod with this message. That happens only in a dry run that tests whether the webhook is called. */
   readonly refusal?: string;
 }
 

@@ -12,8 +12,8 @@ export class Computed {
 }
 
 /**
- * A CEL expression that is true if the pod has the `restore` container. It may overlook a `restore` with an unusual command line. That errs
- * on the safe side: with `failurePolicy: Fail`, such a pod cannot be created while the webhook is down.
+ * A CEL expression that is true if the pod has the `restore` container. It may overlook a `restore` with an unusual command line. That is
+ * safe: at worst, `failurePolicy: Fail` then delays the pod's creation until the webhook is up.
  */
 export const HAS_RESTORE = some(
   'object.spec.initContainers',

@@ -17,9 +17,10 @@ export const NODE_IS_TAKEN =
   'the chosen node has the volume of another safekeeper, so this safekeeper waits for a node of its own';
 
 /**
- * A CEL condition that matches an update which assigns the claim to one of `avoidNodes`. The API server sends only these updates of claims
- * to the webhook, which refuses them all. While no operator runs, they are refused too, because of `failurePolicy: Fail`. The condition
- * does not match if the claim is already on one of those nodes, so that its finalizer can still be removed, for example.
+ * A CEL condition that matches an attempt to assign the claim to one of `avoidNodes`. Every matching update is refused: by the webhook, or
+ * by `failurePolicy: Fail` while no operator runs.
+ *
+ * If the claim is already on one of those nodes, its updates do not match. Otherwise even its finalizer could not be removed.
  */
 export function choosesAvoidedNode({ claim, avoidNodes }: GuardedClaim): string {
   const hasAvoidedNode = (object: string) => {

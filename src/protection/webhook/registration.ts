@@ -192,8 +192,10 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
 }
 
 /**
- * The webhook entry that keeps a new volume off other safekeepers' nodes. It has the same URL path as the entry that injects `restore`. An
- * older release of the operator finds a cluster's entries by that path, and so can still remove this entry after a downgrade.
+ * The webhook entry that keeps a new volume off other safekeepers' nodes.
+ *
+ * It reuses the URL path of the entry that injects `restore`, for the sake of downgrades. An older operator does not know this entry, but
+ * finds it by that path, and so can still remove it.
  */
 function claimEntry(endpoint: WebhookEndpoint, cluster: ClusterName, guarded: GuardedClaim) {
   return {
