@@ -43,13 +43,13 @@ export interface Census {
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
   /**
-   * A timeline (`tenant/timeline`) whose term shows that a clock is or was wrong. A recovery derives the new term from the current time,
-   * and this timeline's term corresponds to a time well in the future.
+   * A timeline (`tenant/timeline`) whose term shows that a clock is or was wrong. Recoveries derive terms from the current time, so a term
+   * can be read as a time. This timeline's term lies well in the future.
    */
   readonly aheadOfClock: string | undefined;
   /**
-   * The safekeepers to which a running compute does not stream WAL. Timelines with a replaced member are ignored, because it is normal for
-   * their computes not to know the new member yet. `maintenance.detached` is the same list without that exception.
+   * The safekeepers to which a running compute does not stream WAL. Unlike `maintenance.detached`, this list ignores timelines in which a
+   * member was replaced, because their computes may simply not know the new member yet.
    */
   readonly detached: readonly SafekeeperId[];
 }

@@ -17,10 +17,7 @@ const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 3];
 export interface ForgottenSeals {
   readonly timelineIds: readonly string[];
   readonly pods: readonly SafekeeperPod[];
-  /**
-   * Whether the cluster seems to have nothing but these seals: the operator knows no timeline at all, and more than half of the pods have
-   * seals.
-   */
+  /** True if the operator knows no timeline at all, and more than half of the pods have seals. The cluster then probably has no data. */
   readonly areAllThereIs: boolean;
 }
 
@@ -33,7 +30,7 @@ export function findForgottenSeals({
   const all = podSearch?.pods ?? [];
   const forgotten = new Set(all.flatMap(sealsLeftIn));
   if (forgotten.size === 0 || timelines.unnamedCount > 0) return undefined;
-  // An unreachable safekeeper may have these timelines, so they do not count as unknown yet.
+  // Report no seals while a safekeeper is unreachable. It may have replicas of the sealed timelines, which would then be known after all.
   if ([...presence.views.values()].some(({ id, state }) => state.kind === 'Unreachable' && !spec.replace.has(id)))
     return undefined;
   const known = [...timelines.values()];

@@ -39,9 +39,8 @@ export function healingOf(
 }
 
 /**
- * How many timelines were healed between two updates of the status. Healing a timeline lowers `degraded` and raises `redundant`, so the
- * result is the smaller of those two changes. One change alone would mislead: deleting a timeline can also lower `degraded`, and creating
- * one also raises `redundant`.
+ * How many timelines were healed between two updates of the status. A healed timeline moves from the count `degraded` to the count
+ * `redundant`. Deleting or creating a timeline changes only one of these counts, so take the smaller of the two changes.
  */
 function healedBetween(before: TimelineCounts, now: TimelineCounts): number {
   return Math.min(before.degraded - now.degraded, now.redundant - before.redundant);

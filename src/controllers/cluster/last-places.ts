@@ -20,8 +20,8 @@ export function withLastPlaces(
     const pod = pods.find(({ waitingId }) => waitingId === entry.id)?.name ?? last?.pod;
     // Do not name a pod that already appears in another safekeeper's entry, because commands find a safekeeper by the name of its pod.
     if (pod === undefined || entries.some((other) => other.pod === pod)) return { ...entry, node: last?.node };
-    // Check by the pod's name, not by the safekeeper's id, whether `restore` is running. `restore` reports no id until the operator has
-    // told it the id in a pod annotation.
+    // Find out whether `restore` is running in the pod. Search by the pod's name, because `restore` reports no safekeeper id until the
+    // operator has written the id into a pod annotation.
     const isRestoring = unidentified.some((each) => each.pod === pod && each.isRestoring === true);
     return {
       ...entry,

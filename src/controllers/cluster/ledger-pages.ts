@@ -51,8 +51,8 @@ export function configMapPages(client: LedgerClient, namespace: string, clusterU
 }
 
 /**
- * Removes the data of deleted clusters from the ledger's ConfigMaps. The ConfigMap for recent changes (`JOURNAL`) is always cleaned last.
- * So if `JOURNAL` has no data of a deleted cluster, the other ConfigMaps are already clean, and need not be read.
+ * Removes the data of deleted clusters from the ledger's ConfigMaps. The ConfigMap for recent changes (`JOURNAL`) is cleaned last. So a
+ * clean `JOURNAL` shows that the other ConfigMaps are clean too, and need not be read.
  */
 export async function removeOrphanedPages(
   client: LedgerClient,

@@ -120,9 +120,10 @@ export class Ledgers {
   }
 
   /**
-   * Whether to wait and retry after the API server has forbidden reading the ledger. True for up to `PERMISSION_WAIT_MS`, if the cluster's
-   * status shows that a ledger exists. The permission may be missing only briefly, for example while roles are replaced. Going on at once
-   * would be harmful, because the operator's first write would overwrite the entries that it could not read.
+   * The API server has forbidden reading the ledger. Returns true if the operator should wait and retry, instead of going on without it.
+   *
+   * The operator waits for up to `PERMISSION_WAIT_MS` if the cluster's status shows that a ledger exists. The permission may soon be back,
+   * for example if roles are being replaced. An operator that went on would then overwrite the entries that it has never read.
    */
   private awaitsPermission(cluster: SafekeeperCluster): boolean {
     const nowMs = this.options.clock.monotonicMs();

@@ -3,7 +3,7 @@ import type { ScannedCluster } from '../../protection/scanned-cluster.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { isUpIn } from './census.ts';
 
-// Helps to decide whether a safekeeper whose node is down may get a new disk.
+// A safekeeper whose node is down may be given a new, empty disk. This file supplies facts for that decision.
 
 export function sharedWith(
   { timelines, presence }: ClusterRuntime,
@@ -15,8 +15,8 @@ export function sharedWith(
   const all = [...timelines.values()].flatMap((record) => {
     const { name, verdict } = record;
     const witness = verdict?.witnesses.find((other) => other !== id && isUp(other));
-    // If the timeline's current members are unknown, use the members that the operator remembers. If it remembers none, assume that
-    // safekeeper `id` is a member.
+    // Find out whether safekeeper `id` may be a member of the timeline. If the current members are unknown, use the ones that the operator
+    // remembers. If it remembers none, any safekeeper may be a member.
     const mayBeMember =
       verdict?.sets.length === 0 ? record.involves(id) : verdict?.sets.some((set) => set.includes(id));
     return witness === undefined || verdict?.isObsolete !== false || mayBeMember !== true

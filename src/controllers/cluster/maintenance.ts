@@ -42,8 +42,8 @@ export function restartsWith({ timelines }: ClusterRuntime, id: number): number[
 }
 
 /**
- * The safekeepers whose pod may be restarted now to repair a replica. If the operator would restart some by itself, the result has only
- * those. Otherwise it has the ones that a person may restart.
+ * The safekeepers whose pod may be restarted now to repair a replica. Automatic repairs take precedence: the safekeepers that only a person
+ * may restart are returned only if no automatic repair is due.
  */
 function repairableIds(cluster: ClusterRuntime): number[] {
   const own = repairsOf(cluster);
@@ -61,8 +61,8 @@ export function maintenanceOf(
 ): Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'> {
   const { timelines, podWatch } = cluster;
   const { maintenance } = census;
-  // `gone` lists the safekeepers that a person has declared gone for good in a rescue. Leave out any whose pod is being restarted, because
-  // that safekeeper has returned after all. If it were listed, a second pod could be stopped during its restart.
+  // In a rescue, a person can declare a safekeeper gone for good. If its pod is being restarted, that safekeeper has returned after all. Do
+  // not list it as gone then, or a second pod could be stopped during the restart.
   const isGone = (id: SafekeeperId) => !podWatch.restarts.isExpectedBack(id);
   const gone = maintenance.allowed ? [] : goneIds(timelines.values()).filter(isGone);
   const repairable = maintenance.allowed ? [] : repairableIds(cluster);

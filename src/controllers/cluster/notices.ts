@@ -123,8 +123,8 @@ function when<Detail>(detail: Detail | undefined, describe: (detail: Detail) => 
 }
 
 /**
- * The message for each of the cluster's current problems, by the problem's reason. The advice on what to do normally comes from the table
- * `NOTICE_STEPS`. Only `LeftoverSeals` brings its own advice, because its commands name particular pods.
+ * Maps the reason of each current problem to its message. Advice for the user is added later, from `NOTICE_STEPS`. Only `LeftoverSeals`
+ * comes with its advice, because that advice has commands for particular pods.
  */
 type Problems = { readonly [Key in keyof typeof NOTICE_STEPS]?: string | undefined } & {
   readonly LeftoverSeals?: Alarm | undefined;

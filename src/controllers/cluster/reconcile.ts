@@ -68,8 +68,8 @@ export class ClusterReconciler {
    */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
   /**
-   * For each cluster, the last scan that was searched for replicas that a compute has created again. `findRecreated` compares the next scan
-   * with this one. This is not always the previous scan, because a reconcile can fail between its scan and the search.
+   * For each cluster, the scan that `findRecreated` examined last. That function compares two scans, to find lost replicas that a compute
+   * has created again. The previous scan cannot always be used, because a reconcile can fail after its scan and before `findRecreated`.
    */
   private readonly searchedScans = new WeakMap<ClusterRuntime, Inventory>();
   private readonly refills: Refills;
@@ -138,9 +138,9 @@ export class ClusterReconciler {
   }
 
   /**
-   * Returns the newest cached version of the SafekeeperCluster, or `object` itself if the settings have changed since. `object` was read
-   * before the scan, and `ClusterSummary` may have written the status meanwhile. The API server would refuse a status write based on the
-   * outdated `object`, and the whole scan would be repeated.
+   * Returns the version of the SafekeeperCluster on which to base a status write. `object` was read before the scan, and its status may
+   * have been written since. The API server would refuse a write based on that old version, and the whole scan would be repeated. So use
+   * the newest cached version, unless its settings differ from those that the scan has used.
    */
   private latest(object: SafekeeperCluster): SafekeeperCluster {
     const latest = this.options.clusters.get(keyOf(object));

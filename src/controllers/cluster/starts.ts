@@ -2,9 +2,9 @@ import type { SafekeeperClusterStatus, Start } from '../../api/cluster-status.ts
 import { formatTimestamp } from '../../base/clock.ts';
 
 /**
- * Since when each starting safekeeper has been starting. The time counts from the deletion of its pod for a repair, or else from the first
- * response of its `restore` container. An entry stays until the safekeeper itself responds. So if the pod fails again and again, the time
- * keeps counting, and the start is eventually reported as overdue. These times affect only messages.
+ * Returns the time at which each safekeeper that is starting began to do so. That is when its pod was deleted for a repair, or else when
+ * its `restore` container first responded. The time is kept until the safekeeper itself responds, so a pod that fails again and again is
+ * eventually reported as overdue. These times affect only messages.
  */
 export function startsOf(
   safekeepers: NonNullable<SafekeeperClusterStatus['safekeepers']>,

@@ -97,8 +97,8 @@ export function buildProblemStatus(
   const { generation } = object.metadata;
   const claims = conditions(object, verdict, undefined, undefined, wallTimeMs);
   // Keep the list of safekeepers in the status while the cluster is unusable. Otherwise the operator would forget a safekeeper whose pod
-  // disappears meanwhile. If the spec has changed, the list's addresses and states may be wrong, so keep only a reduced list, in
-  // `internal.foundBefore`.
+  // disappears meanwhile. After a change of the spec, the addresses and states in the list may be wrong. The list is then stored without
+  // them, in `internal.foundBefore`.
   const safekeepers = object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined;
   const foundBefore = lastFound(object.status).map(({ id, pod, node, timelines }) => ({ id, pod, node, timelines }));
   return {
@@ -122,7 +122,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
   const significantFields = (status: SafekeeperClusterStatus) => {
     const { observedGeneration, state, timelines, safekeepers, missing, maintenance, replacements } = status;
     return JSON.stringify([
-      // Compare only the timelines' names here, because their positions always change.
+      // Each of these entries has a timeline's name and its WAL positions. Compare only the names, because the positions always change.
       [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
@@ -193,7 +193,7 @@ function hasDiskChanged(before: SafekeeperClusterStatus, { safekeepers = [] }: S
   });
 }
 
-/** The events to send for a new status. An event may be due if the reason of `Ready` has changed, or if a pause has begun or ended. */
+/** The Kubernetes events that report a change of the cluster's status, such as a new reason of `Ready`, or the start of a pause. */
 export function clusterEvents(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): OutcomeEvent[] {
   const find = ({ conditions: claims }: SafekeeperClusterStatus, type: ConditionType) => findCondition(claims, type);
   const paused = find(after, 'Paused');
@@ -250,9 +250,9 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );
-  // While a safekeeper is unreachable, the operator cannot confirm a majority in two cases:
-  // - Some timelines have not been read yet.
-  // - No timeline is known at all. The unreachable safekeeper may have the last replicas of timelines that the operator has never seen.
+  // If a safekeeper is unreachable, the operator cannot tell whether every timeline still has a majority, in two cases:
+  // - It has not read the replicas of some timelines yet.
+  // - It knows no timeline at all. There may still be timelines whose last replicas are on the unreachable safekeeper.
   const isUnread = !census.areAllUp && (total === 0 || redundant + degraded < total);
   if (unavailable === undefined && (isInDoubt || isUnread))
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];

@@ -169,9 +169,8 @@ function judgeFaults(
 /**
  * Why the storm brake is on, for the cluster's message. Undefined if the brake is off.
  *
- * Also undefined if timelines are being healed despite the brake, and no other timeline needs a recovery. The brake stops neither a rescue
- * nor a pod restart that restores a sealed replica. A timeline needs no recovery if it is deleted, or only waits for an unreachable
- * safekeeper.
+ * The brake stops neither a rescue nor a pod restart that restores a sealed replica. If timelines are being healed in these ways and no
+ * other timeline needs a recovery, the brake holds nothing up, and the result is undefined too.
  */
 function holdingBrake({ brake }: ClusterRuntime, troubles: readonly Assessment[]): string | undefined {
   const passes = ({ reconciling }: Assessment) => reconciling === 'Rescuing' || reconciling === 'ReplicaSealed';
@@ -300,14 +299,14 @@ function describeUnreachable(
   const unidentified = (discovery?.unidentified ?? [])
     .filter(({ pod }) => !waitingPods.has(pod))
     .map(({ pod, ...trouble }) => ({ kind: 'pod', name: pod, ...trouble }));
-  // Put the pods without a known safekeeper first, because the message shows the first problem. A pod's problem names the actual cause,
-  // whereas the problem of an unreachable safekeeper only says that no pod responds.
+  // The message shows only the first problem in this list. So put the pods that have not reported a safekeeper id first. Their problem
+  // names the actual cause, whereas an unreachable safekeeper's problem only says that no pod responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
   }
-  // Avoid naming one safekeeper twice: a pod that has not reported its id usually belongs to one of the unreachable safekeepers. So name
-  // these pods only if there are more of them than unreachable safekeepers.
+  // A safekeeper that is down usually appears twice: as an unreachable safekeeper, and as a pod that has not reported an id. So the message
+  // names such pods only if they outnumber the unreachable safekeepers.
   const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
   const cause = rootTrouble(unidentified) ?? first;
   const problem =
@@ -316,7 +315,7 @@ function describeUnreachable(
   return `${nameByKind(named)} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
 }
 
-/** Names the nodes that are down, which is more useful than the timeout of a request. */
+/** Says which Kubernetes nodes are down. That explains an unreachable safekeeper better than "the request timed out" does. */
 function describeDeadNodes(outages: readonly Outage[]): string | undefined {
   const dead = outages.filter(
     ({ state, backSince, signOfLife }) =>
@@ -339,8 +338,8 @@ function nameByKind(all: ReadonlyArray<{ readonly kind: string; readonly name: s
 }
 
 /**
- * The conditions and the message of a cluster in which all safekeepers respond, but some timelines lack a replica. The condition `Ready`
- * takes its reason from these timelines: `ReplicaLost` if one of them has it, or else the first in alphabetical order.
+ * The conditions and the message of a cluster in which all safekeepers respond, but some timelines lack a replica. The cluster's condition
+ * `Ready` shows one of these timelines' reasons. `ReplicaLost` is preferred, and otherwise the reason that comes first alphabetically.
  */
 function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): ClusterVerdict {
   const reasons = (type: 'ready' | 'stalled' | 'reconciling') =>

@@ -48,7 +48,7 @@ export type RecoveryResult =
 
 export type Confirmed = Extract<Confirmation, { kind: 'Confirmed' }>;
 
-/** The recipient's response to the pull. */
+/** A pull that has ended, successfully or not. `pulled` is the recipient's response. */
 export interface Copied {
   readonly kind: 'Copied';
   readonly reads: Observation;
@@ -168,9 +168,9 @@ async function verify(
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
-    // Make sure that later reconciles see this failed copy as incomplete. They check whether it has reached the position in `promised`, so
-    // put that position past the copy's end. The pull's target LSN alone would not always do: a copy can be past that LSN and still fail
-    // verification, because its WAL ends in too old a term.
+    // The copy has failed verification, so later reconciles must see it as incomplete. They do so as long as it has not reached the LSN in
+    // `promised`, so set that LSN past the copy's end. The pull's target LSN is not always high enough: a copy that has reached it still
+    // fails if its last term is too old.
     const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
     return {
       kind: 'Failed',

@@ -110,8 +110,8 @@ export async function refuseCopy(
 }
 
 /**
- * Marks a witness's replica as damaged if the comparison before the pull found wrong bytes in its WAL. At most one replica is marked. Call
- * this function only after the new copy was verified, or the recovery could be left with too few intact replicas.
+ * Before the pull, the witnesses' WAL was compared. If that found wrong bytes, this function marks one affected replica as damaged. Call it
+ * only after the new copy was verified. An earlier mark could leave the recovery with too few intact replicas.
  */
 function markSuspect({ comparisons, tracking }: Compared): void {
   const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));
@@ -125,8 +125,8 @@ async function readBack(
 ): Promise<DiskEvidence | undefined> {
   const client = cluster.safekeepers.get(copy.recipient)?.client;
   if (client === undefined) return undefined;
-  // A donor without digests is offloaded: it has its WAL only in remote storage, and the pull has copied the WAL there. A safekeeper
-  // reports no error if such a copy fails, so check that the new replica's segments exist.
+  // If there are no digests of the donor's WAL, the donor has offloaded the timeline. The pull has then copied the WAL within remote
+  // storage. A safekeeper reports no error if such a copy fails, so check that the new replica's segments exist.
   if (comparisons.every(({ digests }) => !digests.has(copy.donor))) {
     const evidence = await readDisk(client, timeline, signal, true);
     return evidence.kind === 'Missing' ? evidence : undefined;

@@ -67,8 +67,8 @@ export class Migrations {
   /** The reasons why migrations were postponed, by timeline. */
   private readonly objections = new Map<ObjectKey, string>();
   /**
-   * For each timeline, the members that the storage controller has confirmed when it last finished or aborted a migration. An entry stays
-   * even after the operator has stopped tracking the timeline.
+   * Each timeline's members at the end of its last migration, whether finished or aborted, as confirmed by the storage controller. An entry
+   * stays even after the operator has stopped tracking the timeline.
    */
   private readonly confirmed = new LRUCache<ObjectKey, string>({
     // Limit the cache with the option `maxSize`. With the option `max`, `LRUCache` would allocate memory for all entries in advance.
@@ -90,7 +90,7 @@ export class Migrations {
     return this.running.has(key);
   }
 
-  /** Whether the timeline waits for its turn. */
+  /** Whether the timeline is queued for a migration. */
   isWaiting(key: ObjectKey): boolean {
     return this.begun.has(key) || this.waiting.has(key);
   }
@@ -120,8 +120,8 @@ export class Migrations {
   }
 
   /**
-   * Whether the storage controller has confirmed that the timeline has these members. If so, the controller has also told the computes
-   * about these members.
+   * Whether the timeline's last migration has ended with exactly these members. If so, the storage controller has also sent these members
+   * to the computes.
    */
   isConfirmed(key: ObjectKey, members: readonly SafekeeperId[]): boolean {
     return this.confirmed.get(key) === setKey([members]);
@@ -169,8 +169,7 @@ export class Migrations {
     this.running.add(key);
     this.objections.delete(key);
     const isRepeated = this.isConfirmed(key, migration.target);
-    // Forget the members that the storage controller confirmed for the timeline's last migration. If the new migration leads to the same
-    // members, it would otherwise look finished before it has run.
+    // Forget the result of the timeline's last migration. Otherwise a new migration to the same members would look finished at once.
     this.confirmed.delete(key);
     void this.run(key, timeline, { ...migration, isRepeated }, areReachable).finally(() => {
       this.running.delete(key);
@@ -220,8 +219,8 @@ export class Migrations {
       if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
       else await this.migrate(timeline, target, request.signal);
       this.markReachable();
-      // Count a repeated request as failed, although the storage controller has reported success. The same request has succeeded before
-      // without changing the replicas. If it did work this time, the next reconcile sees that and forgets the failure.
+      // The storage controller can report success without changing the replicas, and the operator then repeats the request. Count such a
+      // repetition as failed, because it has probably had no effect either. If it did work, the next reconcile forgets the failure.
       if (isRepeated) this.fail(key, kind, NO_EFFECT);
       else this.failures.delete(key);
       this.confirmed.set(key, setKey([target]));
@@ -280,7 +279,7 @@ export class Migrations {
       while (await areReachable(request.signal)) await this.options.clock.sleep(PRESENCE_INTERVAL_MS, request.signal);
       request.cancel(new Failure('Unreachable', 'a safekeeper that the timeline is leaving is unreachable'));
     } catch {
-      // The request has ended.
+      // The migration request has ended and has aborted its signal, so there is nothing left to cancel.
     }
   }
 

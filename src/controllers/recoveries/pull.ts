@@ -23,8 +23,8 @@ export interface PullListener {
 }
 
 /**
- * How long a pull may continue after its recovery is cancelled. Small timelines arrive within this time. Breaking a pull off is risky: if
- * the recipient is just installing the copy, the recipient keeps the timeline in the state "being created" until its next restart.
+ * How long a pull may continue after its recovery is cancelled. Small timelines arrive within this time. Letting a pull finish is safer: a
+ * recipient that is interrupted while it installs the copy keeps the timeline in the state "being created" until its next restart.
  */
 const PULL_END_MS = 3_000;
 const DISOWN_TRIES = 3;

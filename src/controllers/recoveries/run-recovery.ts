@@ -151,8 +151,8 @@ async function hasDonorTermChanged(
 }
 
 /**
- * Adds a cache to `objection`, which asks the API server whether the recovery is still allowed. Only the answer "allowed" is cached, for
- * `CURRENT_MS`. This usually saves a request right before the pull, when waiting for the API server would hold up the queued recoveries.
+ * Wraps the function that asks the API server whether the recovery is still allowed. The wrapper remembers a "yes" for `CURRENT_MS`. This
+ * usually saves a request right before the pull, when waiting for the API server would hold up the queued recoveries.
  */
 function cachedPermission(
   objection: RecoveryOrder['objection'],
@@ -187,8 +187,8 @@ async function withTimeout<Value>(
 interface Ready {
   readonly turn: Turn;
   /**
-   * Since when the recipient's replica has been lost. The time is noted before the fence, and looked up again before the pull. A different
-   * time means that the replica's state has changed in between, so the recovery is discarded.
+   * Since when the recipient's replica has been lost, as noted before the fence. The operator resets this time whenever the replica's state
+   * changes. So if the time is different right before the pull, the recovery is discarded.
    */
   readonly lostSinceMs: number | undefined;
   readonly raisedAtMs: number;

@@ -7,9 +7,9 @@ const REFRESHES_PER_SECOND = 20;
 const READING_MAX = 8;
 
 /**
- * The timelines that wait for their recovery after very many replicas were lost at once, by `tenant/timeline`. Only timelines without a
- * compute wait here. They are rarely read while they wait, because the scans already show whether their replicas are still missing. A
- * timeline is read again when its recovery can begin.
+ * When very many replicas are lost at once, the timelines without a compute wait here for their recovery. The operator rarely reads their
+ * replicas meanwhile, because the scans already show which replicas are still missing. It reads them again when the recovery can begin. The
+ * keys are `tenant/timeline`.
  */
 export class Backlog {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -29,14 +29,14 @@ export class Backlog {
     this.waiting.addEarliest(key, this.clock.monotonicMs() + delayMs);
   }
 
-  /** Whether the timeline's delay is over, so that it only waits for other recoveries to end. */
+  /** Whether the timeline is due for a reconcile, and only waits for other recoveries to end. It is not due during its grace period. */
   isDue(key: string): boolean {
     return this.taken.has(key) || this.waiting.timeOf(key) <= this.clock.monotonicMs();
   }
 
   advance(passedMs: number): void {
-    // Compute how many waiting timelines may now be read just to refresh their state. Subtract the reads that were made to begin a
-    // recovery, so that refreshes stop while many recoveries begin.
+    // Waiting timelines are read at a limited rate, to keep their state current. Reads that were made to begin a recovery count against the
+    // same rate, so these refreshes stop while many recoveries begin.
     this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
     this.admittedCount = 0;
   }

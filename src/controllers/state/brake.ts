@@ -5,9 +5,8 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Decides how long the storm brake's state is cached. Computing the state may visit every lost replica, so a larger loss gets a longer
- * cache time. The state is reused for one more change of the `TimelineTable` per this many timelines that lack a replica, but never past
- * the next scan.
+ * Computing the storm brake's state may visit every lost replica, so the state is cached during a large loss. For example, with 500
+ * timelines that lack a replica, the cache outlasts 5 changes of the `TimelineTable`. It never outlasts the next scan.
  */
 const LOSSES_PER_CHANGE = 100;
 

@@ -246,8 +246,8 @@ export class ClusterRuntime {
   }
 
   /**
-   * Whether the safekeeper has started without `restore` running first. That happens when its container restarts within the same pod,
-   * because Kubernetes does not run the init containers again for such a restart.
+   * Whether the safekeeper's container has restarted within its pod, and so has skipped `restore`. Kubernetes does not run the init
+   * containers again for such a restart.
    */
   hasSkippedRestore(id: SafekeeperId): boolean {
     return this.spec.protection?.injectRestore === true && (this.podOf(id)?.restarts ?? 0) > 0;
@@ -263,9 +263,9 @@ export class ClusterRuntime {
   }
 
   /**
-   * Called when a reconcile has found a lost replica. If the replica's safekeeper has restarted since the last scan, it has probably lost
-   * its whole disk. In a cluster with many timelines, the method then requests a scan at once. The scan finds the other lost replicas, so
-   * that the wait before their recovery (the grace period) begins now too.
+   * Called when a reconcile has found a lost replica. If the safekeeper has restarted since the last scan, it has probably lost its whole
+   * disk. In a cluster with many timelines, the method then requests a scan at once, so that the grace periods of the other lost replicas
+   * begin now too.
    */
   noteLoss(id: SafekeeperId, { process }: Loss): void {
     const scanned = this.inventory.views.get(id)?.process;

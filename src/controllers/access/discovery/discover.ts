@@ -117,7 +117,7 @@ export async function foundBefore(
   const { observedGeneration, safekeepers = [], protection, internal } = object.status ?? {};
   if (observedGeneration === generation && safekeepers.length > 0)
     return valuesById(safekeepers, ({ url, podUid }) => ({ url, podUid }));
-  // Release 0.3.0 dropped `status.safekeepers` whenever the spec was unusable. In case that release wrote this status, also take the
+  // The status may have been written by release 0.3.0, which dropped `status.safekeepers` whenever the spec was unusable. So also take the
   // safekeepers' ids from `status.internal.places`.
   const listed = lastFound(object.status);
   const places = protection?.outages === undefined ? [] : internal?.places;

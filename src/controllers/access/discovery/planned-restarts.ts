@@ -31,8 +31,8 @@ export class PlannedRestarts {
   }
 
   /**
-   * The safekeeper that is down for a planned restart. Unlike `current`, this is undefined as soon as the new pod has been ready once. So
-   * if the safekeeper goes down again right after the restart, the second outage does not count as planned.
+   * The safekeeper that is down for a planned restart. Undefined from the moment its new pod is first ready, so that a second outage right
+   * after the restart does not count as planned.
    */
   get away(): SafekeeperId | undefined {
     return this.last?.isBack === false ? this.current : undefined;

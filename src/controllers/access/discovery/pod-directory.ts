@@ -67,7 +67,7 @@ interface Claim {
   readonly id: SafekeeperId;
 }
 
-/** Describes the last time that the operator found more pods than safekeepers, because some pods had not reported a safekeeper id. */
+/** A snapshot of the cluster's pods, taken when there were more pods than known safekeepers because some pods had not reported an id. */
 interface Shortfall {
   readonly podCount: number;
   /** Names of the pods that have never reported a safekeeper id. */
@@ -100,8 +100,8 @@ export class PodDirectory {
   private shortfall: Shortfall | undefined;
 
   /**
-   * `known` has the safekeepers that the previous operator process found, or that were found under an earlier spec. An
-   * address is undefined if it is no longer valid.
+   * `known` maps the safekeepers that are already known to their addresses. They were found by the previous operator process, or under an
+   * earlier spec. A safekeeper whose address is no longer valid maps to undefined.
    */
   constructor(probes: PodProbes, known: ReadonlyMap<SafekeeperId, Place | undefined>) {
     this.probes = probes;
@@ -235,13 +235,13 @@ export class PodDirectory {
     signal: AbortSignal,
   ): Promise<string | undefined> {
     if (home === undefined || home.url === '' || home.url === pod.url) return undefined;
-    // The same pod now has a new address, so no old process is left at the former address.
+    // The safekeeper's address has changed, but its pod is the same. So no second process can be left at the old address.
     if (home.podUid === pod.uid) return undefined;
-    // No check is needed if the pod at the safekeeper's old address has reported an id. A different id means that the old process is gone.
-    // The same id means that two pods share it, and `refresh` reports that conflict.
+    // The safekeeper has moved, and a pod at its old address has already reported an id. So there is no need to ask that address again. A
+    // different id means that the old process is gone. The same id is a conflict between two pods, which `refresh` reports.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // The pod at the safekeeper's old address has not reported an id. Unless the old pod's UID is known, this could be the old pod. So
-    // without that UID, assume that the old process still runs.
+    // The safekeeper has moved, and a pod at its old address has not reported an id. Only the UID can tell that pod from the safekeeper's
+    // old pod. So if the old pod's UID is unknown, assume that the old process still runs.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();

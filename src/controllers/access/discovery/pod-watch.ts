@@ -43,11 +43,10 @@ export class PodWatch {
   readonly restarts = new PlannedRestarts();
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
   /**
-   * For each pod UID, the last run of the safekeeper's container that has ended. A run's number is the pod's restart count during that run.
-   * The value is Infinity for a deleted pod.
+   * For each pod UID, the restart count that the pod had just before its safekeeper's container last stopped. Infinity for a deleted pod.
    */
   private readonly ended = new Map<string, number>();
-  /** The pod whose annotation stores the lock that lets only one safekeeper pod stop at a time. The code calls that lock the *turn*. */
+  /** Only one safekeeper pod may stop at a time. A lock (the *turn*) ensures that, and is stored in an annotation on this pod. */
   private turnKeeper: Pod | undefined;
   private watching:
     | { readonly selector: string; readonly stop: AbortController; readonly kept: KeptList<Pod> }
@@ -136,8 +135,8 @@ export class PodWatch {
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
     if (id === undefined) return;
     if (isOrdered) this.restarts.noteOrder(id, uid, clock);
-    // A restart counts as planned only if the pod was ready. Extra pods that are deleted together with the main one do not count as
-    // planned, and are reported as outages.
+    // A restart counts as planned only if the pod was ready. If the operator deletes several pods together, only the pod that the lock
+    // names first counts as planned. The others are reported as outages.
     if (((isOrdered && turn[0] === uid) || isEvicted === true) && isReady(pod)) this.restarts.begin(id, uid, clock);
   }
 

@@ -22,8 +22,8 @@ export class EmptiedCluster {
   }
 
   /**
-   * Updates the number of missing timelines (`count`) from a scan. Timelines whose ids are known are left out, because their loss is
-   * reported separately.
+   * Updates `count` after a scan. `count` is the number of lost timelines whose ids the operator does not know. A lost timeline with a
+   * known id is reported separately.
    * - `expected` has the safekeepers that should respond. It is empty until the operator has identified all safekeepers.
    * - `namedCount` is the number of timelines whose ids the operator knows.
    */
@@ -40,11 +40,11 @@ export class EmptiedCluster {
       if (listedCount === 0) this.count = Math.max(this.count, Math.max(0, ...counts) - namedCount);
       this.listedBefore = undefined;
     }
-    // The ids of all missing timelines are known once the storage controller has said which timelines belong on each safekeeper.
+    // The storage controller can supply the ids of the lost timelines. All ids are known once it has listed each safekeeper's timelines.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
-    // End the alarm in two cases:
-    // - The missing timelines' ids are known, so that each loss is reported separately.
-    // - A safekeeper lists as many timelines as were missing. Fewer are not enough, because computes may have created a few again, empty.
+    // Stop reporting that the safekeepers have lost all timelines, in two cases:
+    // - The ids of the lost timelines are now known. Each loss is then reported separately.
+    // - A safekeeper again lists as many timelines as were lost. A shorter list may have only empty replicas that computes have created.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

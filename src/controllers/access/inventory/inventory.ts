@@ -214,8 +214,8 @@ export function hasSecondOutage(before: Inventory, now: Inventory): boolean {
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;
 /**
- * The interval between scans while a safekeeper has been down for longer than `RETURN_EXPECTED_MS`, and requests to it time out. The
- * timelines' reconciles skip such a safekeeper, so only a scan can notice its return. Timelines may be waiting for that return.
+ * The interval between scans while a safekeeper is in a long outage and requests to it time out. Reconciles of timelines skip such a
+ * safekeeper, so only a scan can notice that it is back. Timelines may be waiting for it.
  */
 const UNREACHABLE_RECHECK_MS = 10_000;
 

@@ -11,8 +11,8 @@ export function isForced(setting: string): boolean {
 }
 
 /**
- * The short `checkpoint_timeout` that forces an upload. `own` is the tenant's original setting, or empty if the tenant has no setting. The
- * result encodes `own` in its micro- and nanoseconds. Only a whole number of seconds up to 11 days can be encoded.
+ * Returns the short `checkpoint_timeout` that forces a pageserver to upload. The tenant's original setting (`own`, empty if there is none)
+ * is encoded in the result's micro- and nanoseconds, so that it can be put back later. That works only for whole seconds, up to 11 days.
  */
 export function forcedInPlaceOf(own: string): string {
   const noted = own === '' ? 1 : secondsOf(own) + 2;

@@ -42,15 +42,15 @@ interface Known extends PageserverPosition {
    * Whether the pageserver is known to have the same WAL history as the replicas.
    * - `Advanced`: yes, because the pageserver has just read WAL from the replicas.
    * - `Checked`: yes, because the replicas' WAL was checked at the pageserver's position.
-   * - `Outdated`: unknown, because the replicas may have changed, for example in a restart of a safekeeper. The next fetched position
-   *   cannot make this `Advanced`, because the pageserver may have advanced before the replicas changed.
+   * - `Outdated`: unknown, because the replicas may have changed, for example in a restart of a safekeeper. Even if the next response shows
+   *   a higher position, that proves nothing: the pageserver may have read that WAL before the change.
    * - undefined: unknown.
    */
   fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
 
 interface TenantReading {
-  /** Monotonic time at which the reading began. */
+  /** Monotonic time at which the operator asked the pageservers about this tenant. If the request failed, the time at which it ended. */
   readonly readAtMs: number;
   /** The tenant's timelines, from the last request to the pageservers that succeeded. */
   readonly timelines: ReadonlyMap<TimelineId, Known | 'Inactive'>;
@@ -117,9 +117,8 @@ export class Positions {
   }
 
   /**
-   * True if the previous operator process reported a stuck pageserver, and this process has not yet read the positions of all tenants.
-   * While this is true, a pageserver that is behind the replicas counts as stuck at once, not only after `STUCK_MS`. That way the alarm
-   * stays on when the operator restarts.
+   * Keeps the alarm about a stuck pageserver on when the operator restarts. True if the previous process reported that alarm, until this
+   * process has read the positions of all tenants. Meanwhile, a pageserver that is behind the replicas counts as stuck at once.
    */
   get mayStillBeStuck(): boolean {
     return this.options.wasStuck === true && !this.hasSwept;
@@ -199,9 +198,10 @@ export class Positions {
   }
 
   /**
-   * Whether the operator still has to check that the replicas and the pageserver have the same history. True only if a recent response
-   * shows the pageserver standing still at `lsn`. If the last response is too old, the method returns false and asks the pageserver again.
-   * It then calls `onStill` if the pageserver is still at `lsn`.
+   * A pageserver that reads no more WAL may have a different history than the replicas. Returns true if a recent response shows the
+   * pageserver standing still at `lsn`, and the histories have not been compared yet.
+   *
+   * If the last response is too old, the method returns false and asks again. It calls `onStill` if the new response shows `lsn` too.
    */
   standsUnchecked(timeline: TenantTimelineId, lsn: Lsn, onStill: () => void): boolean {
     const known = this.knownAt(timeline, lsn);
@@ -217,8 +217,8 @@ export class Positions {
 
   noteChecked(timeline: TenantTimelineId, lsn: Lsn): void {
     const known = this.knownAt(timeline, lsn);
-    // Mark the timeline as checked only if all the tenant's shards are at `lsn`. A check of the replicas' WAL at `lsn` says nothing about a
-    // shard that has read further.
+    // The caller has found that the replicas' WAL matches the pageserver at `lsn`. Store that result only if all the tenant's shards are at
+    // `lsn`, because it says nothing about a shard that has read further.
     if (known?.highestLsn === lsn) known.fit ??= 'Checked';
   }
 
@@ -240,7 +240,7 @@ export class Positions {
       for (const known of timelines.values()) if (known !== 'Inactive') known.fit = 'Outdated';
   }
 
-  /** Reads all tenants again and again, until the cluster is closed. Never rejects. */
+  /** Periodically fetches the pageservers' positions for all tenants, until the operator stops managing the cluster. Never rejects. */
   async run(): Promise<void> {
     const { clock, closed } = this.options;
     while (!closed.aborted) {
@@ -265,8 +265,8 @@ export class Positions {
       if (closed.aborted) return;
       const startedMs = clock.monotonicMs();
       await this.readTenant(tenant);
-      // If reading this tenant was slow, its pageserver may be dead. Ask all pageservers for their shards again, which marks the shards of
-      // a dead pageserver as gone. Reading that pageserver's other tenants then fails at once, instead of after a timeout for each.
+      // A slow request suggests that this tenant's pageserver is dead. List the shards again, which marks a dead pageserver's shards as
+      // gone. Requests for its other tenants then fail at once, instead of each waiting for a timeout.
       if (clock.monotonicMs() - startedMs >= RECENT_MS) await directory.refresh(closed);
       owedMs += (clock.monotonicMs() - startedMs) * (1 / SWEEP_SHARE_MAX - 1);
       if (owedMs < TICK_MS) continue;
@@ -359,7 +359,7 @@ export class Positions {
       const key = formatTenantTimelineId({ tenantId, timelineId });
       const last = before?.timelines.get(timelineId);
       const unmoved = ifUnmoved(last, position);
-      // Use the position of the shard that is furthest behind, because one shard can be stuck while the others go on.
+      // Check whether the pageserver is behind the replicas. Use the slowest shard, because one shard can be stuck while the others go on.
       const isBehind = (offeredLsn?.(key) ?? INVALID_LSN) > position.lowestLsn + BEHIND_BYTES;
       const { behindSinceMs = this.mayStillBeStuck ? readAtMs - STUCK_MS : readAtMs } =
         typeof last === 'object' && last.lowestLsn === position.lowestLsn ? last : {};
@@ -381,8 +381,8 @@ function ifUnmoved(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn
 
 function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: Ingested): Known['fit'] {
   if (typeof last !== 'object' || last.fit === 'Outdated') return undefined;
-  // A rise of the lowest position does not prove that every shard has read WAL. Example: shard A advances from 0/100 to 0/300, while shard
-  // B is stuck at 0/200. The lowest position then rises from 0/100 to 0/200, although B has read nothing.
+  // `lowestLsn` is the position of the slowest shard, and can rise even though one shard is stuck. That happens when the slowest shard
+  // overtakes the stuck one, whose position then becomes the lowest.
   const mayBeOvertaken = lowestLsn <= last.highestLsn && lowestLsn < highestLsn;
   if (lowestLsn > last.lowestLsn && !mayBeOvertaken) return 'Advanced';
   return lowestLsn === last.lowestLsn && last.fit === 'Checked' ? 'Checked' : undefined;
@@ -392,8 +392,8 @@ function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: 
  * Whether the timeline's replicas should be compared with the pageserver again. That is so in three cases:
  * - The pageserver's position has moved.
  * - The replicas may have changed.
- * - The number of branches has changed. A new branch can reveal WAL that the position does not show: the pageserver may have advanced,
- *   created the branch, and then crashed and fallen back to its old position.
+ * - The number of branches has changed. A new branch point can lie past the pageserver's position, if the pageserver created the branch and
+ *   then crashed. The branch point then reveals WAL that the position does not show.
  */
 function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
   return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;

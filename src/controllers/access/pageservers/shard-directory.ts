@@ -8,9 +8,9 @@ import { PageserverClient, type Shard } from '../../../safekeeper/pageserver.ts'
 export interface PlacedShard extends Shard {
   readonly client: PageserverClient;
   /**
-   * Set if the shard's pageserver no longer lists the shard, or does not respond. The entry is kept to remember the shard's `generation`,
-   * which Neon increases each time it assigns the shard to a pageserver. For example, if this entry has generation 5, a copy with
-   * generation 4 on another pageserver is outdated, and is not used.
+   * Set if the shard's pageserver no longer lists the shard, or does not respond. The entry is still kept, so that an older copy of the
+   * shard on another pageserver is recognized as outdated. An older copy has a lower `generation`, which Neon increases each time it
+   * assigns the shard to a pageserver.
    */
   readonly isGone: boolean;
   /**
@@ -79,9 +79,8 @@ export class ShardDirectory {
   }
 
   /**
-   * Forgets the shards that have disappeared from the pageservers, unless their tenant is in `wanted`. This matters if a deleted tenant is
-   * created again. Its new shards start at generation 1, and would be ignored as outdated if an old shard with generation 5 were still
-   * remembered.
+   * Forgets the shards that have disappeared from the pageservers, unless their tenant is in `wanted`. Otherwise, if a deleted tenant were
+   * created again, its new shards would be ignored as outdated: they start at generation 1, which is lower than the remembered one.
    */
   keepOnly(wanted: ReadonlySet<TenantId>): void {
     const kept = [...this.last.tenants].flatMap(([tenant, all]) => {

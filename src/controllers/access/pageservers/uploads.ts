@@ -19,9 +19,8 @@ export interface UploadsOptions {
 }
 
 /**
- * A rescue forces an upload by shortening the tenant's `checkpoint_timeout`. The original setting is put back this long after the rescue
- * last asked for the upload. The time exceeds the default `compaction_period`, because a pageserver looks at `checkpoint_timeout` only once
- * in each such period.
+ * A rescue forces an upload by shortening the tenant's `checkpoint_timeout`. The short value stays for this long after the rescue's last
+ * request. That must be longer than the default `compaction_period`, because a pageserver checks the timeout only once in that period.
  */
 const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
@@ -117,10 +116,10 @@ export class Uploads {
   }
 
   /**
-   * Checks whether the timeline ends in *empty* WAL, in which no record changes data. A pageserver never uploads such WAL. The result is:
+   * A timeline can end in *empty* WAL, whose records change no data. A pageserver never uploads such WAL. This method checks for that case:
    * - `Droppable`: the timeline ends in empty WAL, and the pageserver may forget that WAL.
-   * - `Needed`: the pageserver must keep the empty WAL, because one of the tenant's branches begins in WAL that is not uploaded.
-   * - undefined: all WAL is uploaded, or the rest of the WAL changes data, or the tenant is sharded.
+   * - `Needed`: it ends in empty WAL, but the pageserver must keep it, because a branch of the tenant begins in WAL that is not uploaded.
+   * - undefined: all WAL is uploaded, or the WAL that is not uploaded changes data, or the tenant is sharded.
    */
   async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
     if (!(await this.areEmpty(tenantId, (each) => each === timelineId, signal))) return undefined;
@@ -128,9 +127,10 @@ export class Uploads {
   }
 
   /**
-   * Makes the pageserver forget the WAL that it has not uploaded, if that WAL changes no data. This takes a reload of the tenant, which
-   * sets *all* its timelines back to their last upload. So the method does nothing if another timeline would lose data. A timeline with a
-   * quorum (`hasQuorum`) loses nothing, because the pageserver can read its WAL from the safekeepers again.
+   * Makes the pageserver forget the WAL that it has not uploaded, if that WAL changes no data.
+   *
+   * The method reloads the tenant, which sets *all* its timelines back to their last upload. So it does nothing if another timeline would
+   * lose data. Timelines that still have a quorum are safe, because the pageserver can read their WAL from the safekeepers again.
    */
   async dropEmptyRecords(
     { tenantId, timelineId }: TenantTimelineId,
@@ -164,7 +164,7 @@ export class Uploads {
     signal: AbortSignal,
   ): Promise<boolean> {
     const [shard, ...others] = this.options.directory.shardsOf(tenant);
-    // Skip a sharded tenant. Its shards count WAL that changes no data as uploaded, so such WAL is a problem only for unsharded tenants.
+    // Only an unsharded tenant can be left with WAL that changes no data and is never uploaded. Shards report such WAL as uploaded.
     if (shard === undefined || others.length > 0) return false;
     const listOpen = async () =>
       (await shard.client.timelinesOf(shard, signal))
@@ -173,8 +173,8 @@ export class Uploads {
     const open = await listOpen();
     if (open.length === 0 || open.some((each) => each.flushedLsn > each.uploadedLsn)) return false;
     for (const each of open) if (await shard.client.hasLayersInMemory(shard, each.timelineId, signal)) return false;
-    // Make sure that the positions have not changed. If the pageserver wrote data from memory to disk between the checks above, both checks
-    // may have missed that data.
+    // The code above has looked for data that is not uploaded, first on the pageserver's disk and then in its memory. It would miss data
+    // that moved to disk in between. So make sure that the pageserver's LSNs have not changed meanwhile.
     return isDeepStrictEqual(await listOpen(), open);
   }
 

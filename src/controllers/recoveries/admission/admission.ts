@@ -62,12 +62,12 @@ export const PULL_TIMEOUT_MS = 1_000;
 interface LookaheadLimits {
   /** How many recoveries may be under way, as a multiple of the limit on concurrent pulls. */
   readonly factorMax: number;
-  /** A further recovery begins only if its pull can be expected to start within this time. */
+  /** Another recovery begins to prepare only if it is expected to wait no longer than this for its turn to pull. */
   readonly waitMs: number;
 }
 
 /**
- * More recoveries may be under way than may pull at once, so that the next one is already prepared when a pull ends. The preparation
+ * Recoveries prepare while others are pulling, so that the next one is ready when a pull ends. This saves time, because the preparation
  * (checking disks, fencing, reading statuses and comparing WAL) takes longer than a small pull.
  */
 const RECOVERIES: LookaheadLimits = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
