@@ -42,9 +42,10 @@ export interface CommitTime {
   /** Microseconds since 1970. */
   readonly timeUs: bigint;
   /**
-   * The pageserver's latest commit time as of an earlier LSN: just before the replica's last commit record. Set only if the pageserver's
-   * `timeUs` is later than the replica's last commit. `compareMarks` uses it to tell a different history from commit records that are
-   * merely out of time order.
+   * The latest commit time that the pageserver had just before the LSN of the replica's last commit.
+   *
+   * Set only if the pageserver reports a later time (`timeUs`) than that commit has. The pageserver may then have another history, or the
+   * commit records may merely be out of time order. `compareMarks` uses this field to tell which.
    */
   readonly earlierUs?: bigint | undefined;
 }
@@ -69,12 +70,11 @@ function compareMarks(known: Mark, read: Mark): Continuity {
   if ('digest' in known || 'digest' in read) return 'Unknown';
   // Both values are timestamps from commit records, so the same commit has exactly the same time in both places.
   if (read.timeUs === known.timeUs) return 'Yes';
-  // `known` is the pageserver's latest commit time, and `read` is the time of the replica's last commit. If `read` is later, the pageserver
-  // lacks that commit, so the histories differ.
+  // The times differ. If the replica's last commit (`read`) is later than the pageserver's (`known`), the pageserver lacks that commit.
   //
-  // A later `known` alone proves nothing, because commit records are not strictly in time order. The pageserver's time may come from a
-  // record that precedes the replica's last commit, and then `earlierUs` has the same time. If `earlierUs` has another time, the pageserver
-  // has a commit that the replica lacks.
+  // If the pageserver's time is later, both may still have the same WAL, because commit records are not strictly in time order. So check
+  // whether the pageserver already had that time before the replica's last commit record (`earlierUs`). If not, the time comes from a
+  // commit that the replica lacks.
   const isNew = known.earlierUs !== undefined && known.earlierUs !== known.timeUs;
   return read.timeUs > known.timeUs || isNew ? 'No' : 'Unknown';
 }
@@ -101,8 +101,8 @@ export interface SharedCommit {
   readonly lsn: Lsn;
   readonly askedLsn: Lsn;
   /**
-   * Says whether the pageserver has mixed WAL of two histories. A matching last commit does not rule that out, because the pageserver's
-   * earlier WAL may come from another history. Set only if the last commits match, and the operator suspects such a mix.
+   * The result of a further check, whether the pageserver has mixed WAL of two histories. Even if its last commit matches the replica's,
+   * its earlier WAL may come from another history. The check runs only if the last commits match and the operator suspects such a mix.
    */
   readonly join?: Join | undefined;
 }

@@ -53,11 +53,11 @@ export interface Baseline extends History {
    */
   readonly conflict?: readonly TermLsn[] | undefined;
   /**
-   * Set when a rescue or `force-donor` chooses the history with which the timeline goes on. Any other history that diverges from the chosen
-   * one at or before this LSN counts as given up. Only the latest choice is stored. The LSN depends on what was chosen:
-   * - One of two conflicting histories: the LSN at which they diverge.
-   * - One replica: the end of its WAL.
-   * - New, empty replicas (seeds): the LSN at which they begin.
+   * The LSN at which a rescue or `force-donor` last chose how the timeline goes on. Any other history that diverges from the chosen one at
+   * or before this LSN counts as given up.
+   * - If one of two conflicting histories was chosen, this is the LSN at which they diverge.
+   * - If one replica was chosen, it is the end of that replica's WAL.
+   * - If new, empty replicas (seeds) were created, it is the LSN at which they begin.
    */
   readonly decidedLsn?: Lsn | undefined;
   /**
@@ -66,22 +66,22 @@ export interface Baseline extends History {
    */
   readonly resumedTerm?: Term | undefined;
   /**
-   * Says whether the safekeepers' `peer_horizon_lsn` can be trusted after a rescue. Their values may still refer to WAL that the rescue
-   * gave up.
-   * - An LSN: not yet. The LSN is the furthest known end of the WAL that rescues have given up.
-   * - 0: yes. Every member has reported a `peer_horizon_lsn` from WAL that was written after the rescue.
-   * - Absent: not known, so the values are not trusted.
+   * After a rescue, safekeepers may still report a `peer_horizon_lsn` that refers to WAL which the rescue gave up. This field is the
+   * furthest known end of such WAL.
+   *
+   * It becomes 0 once every member has reported a `peer_horizon_lsn` from WAL that was written after the rescue. Until then, and also if
+   * this field is absent, the operator distrusts `peer_horizon_lsn`.
    */
   readonly oldHorizonLsn?: Lsn | undefined;
   /**
-   * A committed LSN that neither `endLsn` nor any readable replica reaches. Say that the pageserver is at 0/400, but the readable replicas
-   * end at 0/300. The operator stores 0/400, so that it can check whether a returning member has the missing WAL. Cleared once a replica
-   * reaches this LSN, unless the replica's WAL may be from another history.
+   * Set if commits are known to exist after `endLsn`, but no readable replica has them. The value is the LSN at which they end, such as the
+   * position of a pageserver that is ahead of all readable replicas. With it, the operator can check whether a returning member has the
+   * missing WAL. Cleared once a replica reaches this LSN, unless the replica's WAL may be from another history.
    */
   readonly owedLsn?: Lsn | undefined;
   /**
-   * Which commits are lost or in doubt. It is set together with `replacedBytes` or `conflict`, so that a rescue plan can say when those
-   * commits were made.
+   * The range of commits that are lost or in doubt, and when the last of them was seen. A rescue plan uses it to tell a person when those
+   * commits were made. Set together with `replacedBytes` or `conflict`.
    */
   readonly replacedSpan?: ReplacedSpan | undefined;
   /**
@@ -140,9 +140,10 @@ export function withFurtherMembers(
 }
 
 /**
- * Returns the baseline of the history whose WAL the pageserver is reading. The baseline switches to a new history if a compute has begun
- * the timeline again on empty replicas, or if the pageserver has read WAL that contradicts the stored baseline. Neither event can be
- * undone.
+ * Switches the baseline to a new history if Neon has moved on to that history by itself. That happens in two ways, and neither can be
+ * undone:
+ * - A compute has begun the timeline again on empty replicas.
+ * - The pageserver has read WAL that contradicts the stored baseline.
  */
 export function followPageserver(
   known: Baseline | undefined,
@@ -157,16 +158,17 @@ export function followPageserver(
     log.kind === 'Other' && hasTakenCommit(log, maxLsn(log.sharedLsn, known.startLsn), ingested);
   const sources = related.filter((log) => (hasFed(log, ingested) || isTaken(log)) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
-  // A log that begins after the baseline's start usually means that a compute has begun the timeline again, so the baseline switches to
-  // that log's history. But ignore the log if the pageserver is known to have different WAL: a crash may have taken the pageserver back to
-  // the old history.
+  // If a replica's WAL begins after the baseline's start, a compute has usually begun the timeline again, and the baseline has to follow.
+  // The exception is a replica whose WAL is proven to differ from the pageserver's. A crash may have taken the pageserver back to the old
+  // history.
   const isNewBeginning = (log: Log) => beginsLater(log, known) && !differsFromPageserver(log);
   const next = latestOf(related.filter((log) => isNewBeginning(log) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
   const ends = (known.conflict ?? []).map(({ lsn }) => lsn);
   const contested = ends.reduce((sum, end) => sum + end - known.endLsn, lostBeforeConflict(known, ends));
-  // Find `forkLsn`, the LSN at which the lost commits begin. Usually that is within the old baseline. But if the new history (`next`) ends
-  // before the old baseline starts, the WAL in the gap is lost too, apart from what the pageserver still has.
+  // `forkLsn` is where the lost commits begin: usually where the new history (`next`) diverges from the old baseline. But the new history
+  // may end even before the old baseline starts. The loss then begins earlier: at the pageserver's position when the loss was found, or at
+  // the end of the new history if that position is unknown.
   const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const forkLsn = maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
   const span = forkLsn < known.startLsn ? known.replacedSpan : replacedSpanOf(known, forkLsn);
@@ -181,27 +183,28 @@ export function followPageserver(
 }
 
 /**
- * Counts the bytes of commits that were already lost when two histories came into conflict. A compute overwrote these commits, so neither
- * history has them, and nobody has accepted the loss yet. `ends` has the end LSN of each history.
+ * Counts the bytes of commits that were lost before the current conflict. Say that a compute overwrote some commits. Before anybody
+ * accepted that loss, the timeline split into two conflicting histories, which end at the LSNs in `ends`. The overwritten commits stay lost
+ * whichever history is kept.
  *
  * The count is computed from `replacedSpan`, because `replacedBytes` is cleared when a conflict begins.
  */
 export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline, ends: readonly Lsn[]): bigint {
   if (conflict === undefined || replacedSpan === undefined) return 0n;
   const { fromLsn, untilLsn } = replacedSpan;
-  // If the commits of `replacedSpan` begin exactly where the two histories diverge, one history may still contain them. In that case, count
-  // as lost only the commits after the end of the longer history.
+  // The span may begin exactly where the two histories diverge (`endLsn`). Its commits may then simply belong to one of the two. So count
+  // only the part of the span that neither history reaches.
   const lostFromLsn = fromLsn === endLsn ? ends.reduce(maxLsn, fromLsn) : fromLsn;
   return maxLsn(untilLsn, lostFromLsn) - lostFromLsn;
 }
 
 /**
- * Whether to ignore a replica (`log`) that contradicts the baseline. It is ignored if the pageserver is proven to follow the baseline. The
- * proof is another replica that agrees with the baseline and has the pageserver's last commit. That commit must lie after the LSN at which
+ * Whether a replica (`log`) that contradicts the baseline can be ignored, because the pageserver is reading the baseline's history. The
+ * proof is a second replica that agrees with the baseline and has the pageserver's last commit. That commit must lie after the LSN at which
  * `log` diverges, because earlier commits are in both histories.
  *
- * `log` may have that commit too, because a compute that is elected again on an old disk sends the same WAL in a new term. Then `log` is
- * kept if its last term is higher than the other replica's, because the compute can go on only in the higher term.
+ * Both replicas may have that commit: a compute that is elected again on an old disk sends the same WAL in a new term. In that case `log`
+ * is not ignored if it ends in the higher term, because the compute can go on only in that term.
  */
 function isSuperseded(
   log: Log & Relation,
@@ -280,16 +283,17 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 }
 
 /**
- * Updates `replacedEndLsn`, the LSN up to which remote storage may have WAL of a discarded history. Accepting the loss does not clear the
- * field, because the old segments stay in remote storage. If a running rescue discards WAL that was already uploaded, `givenUpLsn` is the
- * end of that WAL.
+ * When a timeline switches to another history, segments of the discarded history stay in remote storage, even after a person has accepted
+ * the loss. This function notes in `replacedEndLsn` how far those segments may reach.
+ *
+ * A running rescue may be discarding WAL that was already uploaded. `givenUpLsn` is then the end of that WAL.
  */
 export function withReplacedEnd(before: Baseline | undefined, next: Baseline, givenUpLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const size = BigInt(SEGMENT_BYTES);
-  // Check whether WAL that a person has just given up may be in a full segment in remote storage. Safekeepers upload a full segment only
-  // when the WAL reaches the segment's end. So if the given-up WAL crosses no segment boundary, a later rescue can still trust remote
-  // storage.
+  // A person may just have given up some WAL. If that WAL crosses a segment boundary, a full segment with part of it may be in remote
+  // storage. Otherwise a later rescue can still trust remote storage, because safekeepers upload a full segment only when the WAL reaches
+  // the segment's end.
   const hasGivenUpSegment = next.decidedLsn !== before.decidedLsn && next.endLsn / size < before.endLsn / size;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
@@ -302,10 +306,10 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline, gi
 }
 
 /**
- * Returns the `replacedSpan` to store when the baseline's commits after `fromLsn` turn out to be lost or in doubt. If an earlier loss still
- * awaits a person's decision, the stored span is kept.
+ * Describes the baseline's commits after `fromLsn`, which have turned out to be lost or in doubt. If an earlier loss still awaits a
+ * person's decision, the span of that earlier loss is returned instead.
  *
- * The caller has to pass `fromLsn`. `endLsn - replacedBytes` would be wrong, because `replacedBytes` may count commits after `endLsn`.
+ * `fromLsn` cannot be computed as `endLsn - replacedBytes`, because `replacedBytes` may count commits after `endLsn`.
  */
 export function replacedSpanOf(known: Baseline, fromLsn: Lsn): ReplacedSpan | undefined {
   if ((known.replacedBytes ?? known.conflict) !== undefined) return known.replacedSpan;

@@ -89,13 +89,16 @@ export interface Fork {
   readonly lsn: Lsn;
   readonly own: TermLsn;
   readonly other: TermLsn;
-  /** A fingerprint that only the `own` log matches. It is set only if the same term wrote both logs after `lsn`. */
+  /**
+   * Set only if both histories have the same term after `lsn`, so that their terms cannot tell them apart. This fingerprint can: it matches
+   * only `own`.
+   */
   readonly fingerprint?: Fingerprint | undefined;
 }
 
 /**
- * Where the log diverges from the history. Undefined unless both begin at the same LSN, and the log's differing WAL is committed. In the
- * result, `own` describes the history, and `other` the log.
+ * Finds where a replica's WAL (`log`) diverges from `history`. Only committed WAL is compared. The result is undefined if the two agree, or
+ * if they begin at different LSNs. In the result, `own` describes `history`, and `other` the replica.
  */
 export function forkFrom(history: History, log: Log): Fork | undefined {
   if (beginsLater(log, history) || beginsEarlier(log, history)) return undefined;
@@ -130,9 +133,11 @@ export function forkAtBeginning(history: History, log: Log): Fork | undefined {
 }
 
 /**
- * Where the WAL of two replicas diverges, judged by their complete term histories. {@link forkFrom} compares `own` with `other`, and
- * `other` with `own`. A difference in terms counts only if both comparisons find one. One comparison alone can be wrong, because a replica
- * that was rebuilt from remote storage has the right WAL, but does not list its earlier terms.
+ * Finds where the WAL of two replicas diverges, using their complete term histories.
+ *
+ * A replica that was rebuilt from remote storage has the right WAL, but does not list its earlier terms. Comparing in one direction could
+ * mistake that for a divergence. So the replicas are compared in both directions, and differing terms count only if both comparisons find
+ * them.
  */
 export function forkBetween(own: Log, other: Log): Fork | undefined {
   const differing = own.fingerprints?.find((each) => continuityOf(each, other.fingerprints) === 'No');
@@ -160,11 +165,12 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const { timelineStartLsn, termHistory = [], lastLogTerm } = log;
   const endLsn = minLsn(log.commitLsn, log.flushLsn);
   const writers = termHistory.filter(({ lsn }, at) => lsn < endLsn && termHistory[at + 1]?.lsn !== lsn);
-  // `term` must be at least the term in which the WAL was committed. So use the latest term in the term history, not the term of the last
-  // WAL record. A lagging replica can learn from a newer compute that its WAL is committed, before it gets any WAL from that compute.
+  // Take the replica's latest term, even if that term has written no WAL here yet. It may be the term that committed the WAL: a lagging
+  // replica can learn from a newer compute that its WAL is committed, before it gets any WAL from that compute.
   const term = termHistory.at(-1)?.term ?? lastLogTerm;
-  // After a rescue with seeds, the timeline's WAL begins later than before. An old replica that gets WAL from the new compute still reports
-  // its old start LSN. The true start is then the LSN at which the replica's first term begins.
+  // A replica's `timelineStartLsn` can be out of date. A rescue with seeds begins the timeline again at a later LSN, but an old replica
+  // keeps reporting the old start, even after it gets WAL from the new compute. The true start is then where the replica's first term
+  // begins.
   const startLsn = beginsLater(log, { startLsn: timelineStartLsn }) ? beginOf(log) : timelineStartLsn;
   const fingerprint = lastUpTo(endLsn, log.fingerprints);
   return { startLsn, endLsn, term, terms: writers.slice(-termCount), fingerprint };
@@ -269,9 +275,8 @@ function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | unde
     const [one, other] = [writerAt(terms, lsn), writerAt(own, lsn)];
     return one?.term !== other?.term || one?.lsn !== other?.lsn;
   };
-  // `terms` may lack its oldest entries, so the WAL before its first entry can be checked only roughly. Say that the first entry is term 5
-  // at 0/300. All earlier WAL must then have a term below 5. So an entry of `own` before 0/300 proves that the histories differ only if its
-  // term is 5 or higher.
+  // The oldest entries of `terms` may have been dropped, so the replica's oldest terms have nothing to be compared with. But terms only
+  // grow. If `terms` begins with term 5 at some LSN, a replica that has term 5 or higher before that LSN must have another history.
   const isFork = ({ term, lsn }: TermLsn) => (lsn < first.lsn ? term >= first.term : differs(lsn));
   const forks = [...terms, ...own].filter((entry) => entry.lsn < endLsn && isFork(entry)).map(({ lsn }) => lsn);
   return forks.length === 0 ? undefined : forks.reduce(minLsn);

@@ -18,8 +18,9 @@ export interface Ingested {
   /** The timelines that branch off this one, with their branch points. Archived ones are included. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /**
-   * Set if a rescue's plan has no replica to copy (no survivor), usually because all replicas are behind the pageserver. The operator uses
-   * it to notice when the pageserver advances after all. Cleared once the rescue has created its new replicas.
+   * Set if a rescue was planned without a replica to copy, usually because all replicas are behind the pageserver. It has the pageserver's
+   * position at that time, so that the operator notices if the pageserver reads more WAL after all. Cleared once the rescue has created its
+   * new replicas.
    */
   readonly shortfall?: Shortfall | undefined;
   /**
@@ -28,8 +29,8 @@ export interface Ingested {
    */
   readonly withinRecordLsn?: Lsn | undefined;
   /**
-   * True if an interrupted rescue has left the timeline at a position where Postgres cannot start. The rescue still had to write one WAL
-   * record. This happens if the SafekeeperTimeline is deleted after the rescue has created its seeds.
+   * True if Postgres cannot start at the pageserver's position, because a rescue was interrupted before it wrote a WAL record that Postgres
+   * needs there. This happens if the SafekeeperTimeline is deleted after the rescue has created its seeds.
    */
   readonly lacksRecord?: boolean;
 }
@@ -67,7 +68,7 @@ export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): bool
   );
 }
 
-/** Whether this log contains the pageserver's last commit, and that commit lies at `position` or later. */
+/** Whether the replica (`log`) is proven to have the pageserver's last commit. A commit before the LSN `position` does not count. */
 export function hasTakenCommit({ sharedCommit }: Log, position: Lsn, ingested: Ingested | undefined): boolean {
   return (
     sharedCommit?.continuity === 'Yes' && sharedCommit.askedLsn === ingested?.lowestLsn && sharedCommit.lsn >= position
@@ -85,8 +86,9 @@ export function dependsOnMemory(starts: readonly Lsn[], { uploadedLsn = INVALID_
 }
 
 /**
- * Finds the branches that a crash of the pageserver would make unreadable. The pageserver has not uploaded the WAL up to their branch
- * points, and would have to read it again. A replica has that WAL, but would not send it, because no replica knows that it is committed.
+ * Finds the branches that a crash of the pageserver would make unreadable. That is the case if both of these hold:
+ * - The pageserver has not uploaded the WAL up to the branch point, so after a crash it would have to read that WAL again.
+ * - The WAL is on a replica, but no replica knows that it is committed. Safekeepers send the pageserver only committed WAL.
  */
 export function branchesAfterCommit(logs: readonly Log[], { branches = [], uploadedLsn }: Ingested): BranchPoint[] {
   return branches.filter(

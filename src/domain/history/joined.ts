@@ -61,10 +61,9 @@ function unseenForksOf(baseline: Baseline | undefined, log: Log, ingested?: Inge
 }
 
 /**
- * While replicas have two conflicting histories, returns the LSNs at which computes were elected after the two diverged. The disks may have
- * been rolled back again before any of these elections, so a third history may begin there. The baseline would not show a third history,
- * because the operator does not advance it during a conflict. Only the latest few LSNs are returned, because each costs one search of the
- * pageserver's commits.
+ * Returns the LSNs at which a third history may begin while the replicas already have two conflicting ones. The operator does not advance
+ * the baseline during a conflict, so the baseline would not show that the disks were rolled back once more. Every election since the two
+ * histories diverged is therefore suspect. Only the latest few are returned, because each costs one search of the pageserver's commits.
  */
 function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] }: Log): Lsn[] {
   if (baseline?.conflict === undefined) return [];
@@ -72,9 +71,11 @@ function electionsInConflict(baseline: Baseline | undefined, { termHistory = [] 
 }
 
 /**
- * Returns an LSN at which a replica (`log`) may diverge from the baseline although both have the same terms. Rolled-back replicas can elect
- * two computes in one term, and normally the baseline's fingerprint reveals that. But the fingerprint cannot always be checked: the
- * safekeeper may have removed that WAL. Only then is there a result: the start of the term that wrote the fingerprinted WAL.
+ * A replica (`log`) may differ from the baseline although both have the same terms, because rolled-back replicas can elect two computes in
+ * one term. Normally the baseline's fingerprint reveals that, but the safekeeper may already have removed the fingerprinted WAL.
+ *
+ * If the fingerprint could not be checked, this function returns the LSN at which the two may diverge: the start of the term that wrote the
+ * fingerprinted WAL.
  */
 function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log): Lsn | undefined {
   if (fingerprint === undefined || fingerprints === undefined) return undefined;
@@ -84,35 +85,35 @@ function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log
 }
 
 /**
- * Guesses the LSNs at which the current history may diverge from an older one that it has replaced. The baseline no longer describes the
- * older history, so the two cannot be compared. The guesses are mainly the starts of the replica's terms near the loss that the baseline
- * has noted, because histories diverge only where a term begins.
+ * After a new history has replaced an older one, guesses the LSNs at which the two diverge. They cannot be compared, because the baseline
+ * now describes only the new history. But the baseline says roughly where commits were lost, and histories diverge only where a term
+ * begins. So most guesses are the starts of terms near that loss.
  */
 function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Baseline, { termHistory = [] }: Log) {
   const replacedLsn = replacedSpan?.fromLsn ?? (replacedBytes === undefined ? undefined : startLsn);
-  // Histories diverge only where a term begins, so take the start of the first term at or after `replacedLsn`. `replacedLsn` itself is too
-  // early if the lost commits lay after the end of the old baseline.
+  // The noted loss begins at `replacedLsn`, but the histories may diverge later: they may share WAL that the old baseline did not cover
+  // yet. They can diverge only where a term begins, so take the first term that begins at or after `replacedLsn`.
   const electedLsn = termHistory.find(({ lsn }) => replacedLsn !== undefined && lsn >= replacedLsn)?.lsn;
-  // The operator may have missed several elections, and WAL may have been lost only in a later one. So also try the first few terms that
-  // begin at or after the end of the old baseline.
+  // Several computes may have been elected since the operator last saw the old history, and any of them may have begun the new one. So also
+  // try the first few terms that begin at or after the last known commit of the old history.
   const unseenFromLsn = replacedSpan?.untilLsn ?? replacedLsn;
   const unseen = termHistory.flatMap(({ lsn }) => (unseenFromLsn !== undefined && lsn >= unseenFromLsn ? lsn : []));
-  // If a join is already known, also try the start of the last term before `joinedLsn`. The histories may have diverged there, because
-  // `joinedLsn` can lie some commits after the divergence.
+  // If a join is already known, the histories may have diverged some commits before `joinedLsn`. So also try the start of the last term
+  // before that LSN.
   const beforeJoinLsn = termHistory.findLast(({ lsn }) => joinedLsn !== undefined && lsn < joinedLsn)?.lsn;
   return [electedLsn ?? replacedLsn, ...unseen.slice(0, SEARCHED_ELECTIONS_MAX), beforeJoinLsn, joinedLsn];
 }
 
 /**
- * Sets or clears `joinedLsn` in the new baseline (`next`). The field says that the pageserver has mixed WAL of two histories (a *join*).
+ * Notes in the new baseline (`next`) whether the pageserver has mixed WAL of two histories (a *join*).
  *
- * The field is set when a comparison with a replica shows a join, and stays set even if that replica is lost. But a crash of the pageserver
- * can undo the join, so the field is cleared in two cases:
+ * `joinedLsn` is set when comparing the pageserver with a replica shows a join. It stays set even if that replica is lost later. But a
+ * crash of the pageserver can undo the join, so the field is cleared in two cases:
  * - The pageserver is back at or before `joinedLsn`.
- * - A comparison shows no join, and the compared replica begins at or before `joinedLsn`. This case needs a tenant with one shard, because
- *   only the first shard can be compared.
+ * - A replica that reaches back to `joinedLsn` is compared, and shows no join. This counts only in a tenant with one shard, because only
+ *   the first shard can be compared.
  *
- * The second case applies even if another replica shows a join. Damage on a replica can look like a join, but cannot hide one.
+ * If one replica shows a join and another disproves it, there is no join. Damage on a replica can look like a join, but cannot hide one.
  */
 export function withJoin(
   {
@@ -128,8 +129,8 @@ export function withJoin(
     const { join } = log.sharedCommit ?? {};
     if (join?.kind !== 'Joined' || isRefuted(join.lsn)) continue;
     const known = next ?? baselineFrom(log, 0);
-    // The replicas lack the old history's commits after `join.forkLsn`, so note those commits as lost, unless a loss or a conflict is
-    // already noted. The commits stay lost even if a crash of the pageserver undoes the join.
+    // A join also means a loss: the pageserver has read old commits after `join.forkLsn`, which the replicas lack. Those commits stay lost
+    // even if a crash of the pageserver undoes the join. Note the loss, unless the baseline already has a loss or a conflict.
     const isNews = (known.replacedBytes ?? known.conflict) === undefined && join.lsn > join.forkLsn;
     const replacedBytes = maxLsn(join.lsn, known.owedLsn ?? INVALID_LSN) - join.forkLsn;
     const replacedSpan = replacedSpanOf(known, join.forkLsn);

@@ -18,9 +18,8 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
   const statuses = answersOf(observation).map(({ status }) => status);
   if (withOldHorizons(baseline, statuses).oldHorizonLsn === INVALID_LSN) return observation;
   const logs = statuses.filter((status) => relate(baseline, status).kind !== 'Other');
-  // Find the highest plausible `peer_horizon_lsn`. Any higher value counts as left over from before the rescue. Include the uncommitted WAL
-  // of the most advanced replica: a restarted safekeeper forgets its latest commit position, so commit positions alone could give a limit
-  // that rejects valid values.
+  // A `peer_horizon_lsn` after the end of the current history must be left over from before the rescue. To find that end, count uncommitted
+  // WAL too. A restarted safekeeper forgets its latest commit position, so going by commits alone could reject a valid value.
   const ends = [...logs.map(({ commitLsn }) => commitLsn), latestOf(logs)?.flushLsn ?? INVALID_LSN];
   const furthest = ends.reduce(maxLsn, baseline.endLsn);
   const clean = (status: ReplicaStatus) =>
@@ -36,10 +35,11 @@ export function withoutOldHorizons(baseline: Baseline | undefined, observation: 
 }
 
 /**
- * Notes in the baseline that `peer_horizon_lsn` can be trusted again after a rescue. Say that the rescue gave up WAL that ended at 0/400.
- * Once every member reports a `peer_horizon_lsn` after 0/400, all values must come from WAL that was written after the rescue. No old value
- * is left, because a safekeeper keeps only the highest value that it has learned. `statuses` must be those of all members, as
- * `withoutOldHorizons` has returned them.
+ * After a rescue, safekeepers may report a `peer_horizon_lsn` that refers to WAL which the rescue gave up. This function notes in the
+ * baseline when no such old value is left. That is so once every member reports a value after the end of the given-up WAL, because a
+ * safekeeper keeps only the highest value that it has learned.
+ *
+ * `statuses` must cover all members, and must have passed through `withoutOldHorizons`.
  */
 export function withNewHorizons(baseline: Baseline, statuses: readonly ReplicaStatus[]): Baseline {
   const { rescue, startLsn, decidedLsn = startLsn, oldHorizonLsn = decidedLsn } = baseline;

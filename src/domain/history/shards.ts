@@ -5,10 +5,10 @@ import type { Ingested } from './ingested.ts';
 // Keeps track of the LSN up to which all shards of a tenant have the same history ("Where the shards agree" in docs/internals/rescue.md).
 
 /**
- * Says why it is unclear at which LSN to branch off a timeline that cannot be rescued. A compute may have started unnoticed on outdated
- * replicas, and only some of the pageserver's shards may have read its WAL. A branch at `laterLsn` would then mix two histories. If no such
- * compute has run, `laterLsn` is safe.
- * - `Earlier`: the operator advises the earlier `lsn`, which leaves out any WAL of such a compute.
+ * A timeline that cannot be rescued has to go on in a new branch. With several shards, the usual branch point (`laterLsn`) may be unsafe: a
+ * compute may have started unnoticed on outdated replicas, and only some shards may have read its WAL. The branch would then mix two
+ * histories. This type says what the operator advises:
+ * - `Earlier`: branch at the earlier `lsn`, which leaves out any WAL of such a compute.
  * - `Unproven`: a person has to choose the LSN. The operator knows no safe one, because it has never seen the shards agree.
  */
 export type ShardDoubt =

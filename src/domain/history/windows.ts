@@ -35,9 +35,10 @@ export interface Remembered {
 }
 
 /**
- * The ranges of WAL to hash. One is the range of the baseline's fingerprint: it shows whether a replica has the baseline's
- * history. Another range ends at the highest commit, and becomes the next fingerprint. Nothing is hashed while no replica has
- * changed, so an idle timeline costs no request.
+ * Chooses the ranges of WAL that the safekeepers should hash. The main ones are:
+ * - The range of the stored fingerprint, to check that each replica has the baseline's history.
+ * - The latest committed WAL, which gives the next fingerprint.
+ * While no replica changes, normally nothing is hashed, so an idle timeline costs no request.
  */
 export function windowsToRead(known: Remembered, all: readonly Holder[]): WalWindow[] {
   const { awaited } = known;
@@ -76,8 +77,8 @@ export function hasWindow(status: ReplicaStatus, { fromLsn, lsn: endLsn }: WalWi
 }
 
 /**
- * Returns those fingerprints of the replica that contradict the baseline or a peer. A difference counts only if both sides say that the
- * same term wrote the hashed WAL.
+ * Returns the replica's fingerprints that differ from the baseline's or from another replica's, although the same term wrote the hashed WAL
+ * on both sides.
  */
 export function disputedWindows(baseline: Baseline | undefined, { status }: Holder, all: readonly Holder[]) {
   return (status.fingerprints ?? []).filter((own) => {
@@ -92,11 +93,11 @@ export function disputedWindows(baseline: Baseline | undefined, { status }: Hold
 }
 
 /**
- * Decides by majority that a replica with differing WAL is damaged, and not part of a second history. This is the fallback if the checksums
- * of its WAL records cannot be read. Two conditions must hold:
- * - At least two other replicas agree on the digest of that WAL, and do not contradict the baseline.
+ * A replica whose digest differs from its peers' is either damaged, or has a second history. Normally the checksums of its WAL records tell
+ * which. If they cannot be read, this function decides. It returns true, meaning damaged, if both of these hold:
+ * - At least two other replicas agree on the digest, and do not contradict the baseline.
  * - At an earlier read, the replica was not hollow, and already had commits of the term that wrote the differing WAL. A second history
- *   would then need a second compute in the same term, which is unlikely: a majority would have to forget its votes.
+ *   would then need a second compute in that term. That is unlikely, because a majority would have to forget its votes.
  */
 export function isOutvoted(known: Remembered, holder: Holder, own: Fingerprint, all: readonly Holder[]): boolean {
   const others = all.flatMap(({ id, status }) =>
@@ -115,17 +116,16 @@ function hasChanged({ baseline, recorded }: Remembered, { id, status }: Holder):
   if (baseline === undefined) return false;
   const before = recorded.get(id);
   if (before?.isHollow === true || committedEnd(status) > baseline.endLsn) return true;
-  // The replica has changed if the end of its WAL has moved since the last read (`before`). Without an earlier read, assume a change. The
-  // exception is a replica that ends exactly where a baseline without a fingerprint ends, such as a fresh copy of an idle timeline. There
-  // is no fingerprint to compare its WAL with.
+  // If the replica was never read before, assume that it has changed, so that its WAL is hashed. That is pointless if the baseline has no
+  // fingerprint and the replica ends exactly where the baseline ends, as a fresh copy of an idle timeline does.
   return before === undefined
     ? baseline.fingerprint !== undefined || status.flushLsn !== baseline.endLsn
     : before.flushLsn !== status.flushLsn;
 }
 
 /**
- * Whether the operator's last read already showed this replica following the compute that wrote the WAL at `position`. Say that term 5
- * wrote that WAL. The result is true if the replica had commits of term 5 at the last read, and was not hollow then.
+ * Whether the replica was already in the term that wrote the WAL at `position` when the operator last read it. The replica must have had
+ * commits of that term then, and must not have been hollow.
  */
 function wasReadInTerm({ recorded }: Remembered, { id, status }: Holder, position: Lsn): boolean {
   const [before, writer] = [recorded.get(id), writerAt(status.termHistory ?? [], lsn(maxLsn(position, lsn(1n)) - 1n))];

@@ -109,8 +109,9 @@ function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): bo
 }
 
 /**
- * Whether safekeeper `id` has an intact replica, or the best one that is left, of a timeline for which nobody has decided on a rescue yet.
- * If the timeline has lost its quorum, this safekeeper has to keep running. While it is down, the other replicas could elect a compute
+ * Whether the timeline has no rescue under way, and safekeeper `id` has an intact replica of it, or the best replica that is left.
+ *
+ * If the timeline has lost its quorum, such a safekeeper has to keep running. While it is down, the other replicas could elect a compute
  * although they all lack commits.
  */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
@@ -121,10 +122,11 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 }
 
 /**
- * Whether the rescue of timeline A may restart safekeeper `survivor`, although timeline B depends on it. B (`verdict`) has lost its quorum
- * and awaits a person's decision. `survivor` has an intact replica of B, or the best one that is left.
- * - If B could be rescued now, the restart is allowed unless a hollow or empty replica of B could be part of a majority. Such a replica
- *   could help elect a compute while `survivor` is down, or a compute could be committing on it and `survivor` now.
+ * The rescue of timeline A needs a restart of safekeeper `survivor`. But that safekeeper also has an intact replica of timeline B, or the
+ * best one that is left. B (`verdict`) has lost its quorum, and waits for a person to decide on a rescue. Returns whether the restart is
+ * allowed anyway:
+ * - If B could be rescued now: yes, unless a hollow or empty replica of B could be part of a majority. Such a replica could help elect a
+ *   compute during the restart. Or a compute could be committing right now on that replica and `survivor`.
  * - If B cannot be rescued now, the decision may never come. So the restart is allowed if it brings back A's quorum (`bringsQuorum`).
  */
 function maySurvivorStop(
@@ -135,7 +137,8 @@ function maySurvivorStop(
 ): boolean {
   if (verdict?.isRescuable !== true) return bringsQuorum;
   const { sets, witnesses, having, sealed = [], broken = [] } = verdict;
-  // Sealed and corrupt replicas do not vote. A damaged replica does vote, and can form a majority together with a hollow or empty replica.
+  // Find the replicas that could vote while `survivor` is down. Sealed and corrupt replicas cannot. Damaged ones can, so they could give a
+  // hollow or empty replica its majority.
   const isCorrupt = (id: SafekeeperId) => broken.includes(id) && !having.includes(id);
   const voters = sets.flat().filter((id) => id !== survivor && isUp(id) && !sealed.includes(id) && !isCorrupt(id));
   const isAtRest = !areMajority(voters, sets) && !areMajority(having, sets);
@@ -143,10 +146,10 @@ function maySurvivorStop(
 }
 
 /**
- * Whether the hollow replica on safekeeper `id` may be stopped although the timeline has lost its quorum. Another member must have an
- * intact replica, and one of these must hold:
- * - No rescue has begun, and no other replica is hollow. This replica's vote is then the only danger to commits, and a stopped safekeeper
- *   does not vote.
+ * A timeline has lost its quorum. Safekeeper `id` has a hollow replica of it, and another member has an intact one. Returns whether
+ * safekeeper `id` may be stopped, which is safe in two cases:
+ * - No rescue has begun, and no other replica is hollow. The hollow replica's vote is then the only danger to commits, and a stopped
+ *   safekeeper does not vote.
  * - A rescue is about to replace the intact replica with a seed (a new replica without WAL). By that stage the pageserver has uploaded all
  *   WAL that the rescue keeps.
  */
@@ -229,8 +232,8 @@ export function isSafeWithoutComputes(
 }
 
 /**
- * Whether the repair would replace a sealed replica. Such a repair is exempt from the storm brake. That is because under the brake, a
- * timeline reports `ReplicaSealed` only in an urgent case: a single replica is left, and a running compute waits to commit.
+ * Whether the repair would replace a sealed replica. Such a repair may run despite the storm brake. While the brake is on, a timeline asks
+ * for it only in an urgent case: a single replica is left, and a running compute waits to commit.
  */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
   return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;

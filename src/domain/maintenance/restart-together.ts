@@ -14,11 +14,11 @@ export function findRestartGroup(records: readonly JudgedTimeline[]): Safekeeper
 }
 
 /**
- * Whether the timeline is known to lose nothing while all safekeepers of `group` are down. Two conditions must hold: all its replicas in
- * `group` are sealed, and its unsealed members are too few to commit.
+ * Whether stopping all safekeepers of `group` at once is known to be harmless for this timeline. It is if the timeline has only sealed
+ * replicas on them, and its unsealed members are too few to commit anyway.
  *
- * Other bad replicas in `group` do not qualify, because the restarted pods would deadlock. In each pod, `restore` waits for its peers to
- * report on the timeline. A peer that is also still in `restore` does so only if its replica is sealed.
+ * Replicas that are bad in another way would deadlock the restart. In each pod, `restore` waits until the other safekeepers report on the
+ * timeline. But a pod that is itself still in `restore` reports only on sealed replicas.
  */
 function isUnaffected(record: JudgedTimeline, group: readonly SafekeeperId[]): boolean {
   const { verdict, isStale } = record;

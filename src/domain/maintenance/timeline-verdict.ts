@@ -56,8 +56,8 @@ export interface TimelineVerdict {
   /** Set if a person has accepted that the repair may lose commits: the id of that decision, which is passed on to `restore`. */
   readonly acceptedLoss?: string | undefined;
   /**
-   * The id of a person's decision to accept lost commits, while that decision is being carried out. It stays set even while the member to
-   * be repaired is unreachable. The pod's roster must give `restore` no other decision for this timeline.
+   * The id of the decision that currently allows `restore` to give up commits of this timeline. Any other decision for the timeline is
+   * removed from the pods' rosters. This field stays set even while the member to be repaired is unreachable.
    */
   readonly decisionInForce?: string | undefined;
   /**
@@ -85,8 +85,8 @@ export interface TimelineVerdict {
   /** Whether the command `rescue` could begin a rescue now. */
   readonly isRescuable?: boolean | undefined;
   /**
-   * The members with the best replicas that are left, even if these replicas are hollow (have lost WAL). The best replicas are those whose
-   * WAL a rescue would keep. If a rescue would keep none, they are the most advanced ones.
+   * The members whose WAL a rescue would keep, even if their replicas are hollow. If a rescue would keep no replica's WAL, these are the
+   * members with the most advanced replicas.
    */
   readonly survivors?: readonly number[] | undefined;
   /** The members that a rescue has given up. */
@@ -132,8 +132,8 @@ export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: S
   if (record.isStale || verdict === undefined) return true;
   const { sets, memberCount, serving, having, unanswered, sealed = [] } = verdict;
   const sound = soundMembers(verdict).filter(isUp);
-  // The timeline does not need a safekeeper whose replica is sealed or missing, even if the members are unknown. During a change of
-  // members, however, a missing replica may be arriving right now, so its safekeeper may be needed.
+  // A safekeeper whose replica is sealed or missing adds nothing to the quorum, whoever the members are. The exception is a missing replica
+  // during a change of members, because that replica may be arriving right now.
   const hasNone = sets.length === 0 ? !having.includes(id) : sets.length === 1 && !serving.includes(id);
   if (sealed.includes(id) || (hasNone && !unanswered.includes(id))) return false;
   if (sound.length >= memberCount) return false;

@@ -71,7 +71,7 @@ export function isDisappearing(
   { nowMs, gracePeriodMs }: Grace,
 ): boolean {
   if (replicas.every(({ status }) => status === undefined)) return true;
-  // Replicas that outlast the grace period need a warning, because a single safekeeper may have deleted the timeline by mistake.
+  // Warn if replicas are still left after the grace period. The deletion may then have been a mistake on a single safekeeper.
   return !isWarned && nowMs - sinceMs < gracePeriodMs;
 }
 
@@ -111,9 +111,9 @@ export function mayForget({ plan, replicas }: Planned, past: Past, where: Wherea
 export interface DeletionQuery {
   readonly lacking: readonly SafekeeperId[];
   /**
-   * A safekeeper that still has the timeline, if there is one. While a replica is left, the operator asks the storage controller explicitly
-   * whether the timeline was deleted. A timeline's absence from the controller's list would not prove a deletion, because the controller
-   * lists only the timelines that it manages.
+   * A safekeeper that still has the timeline, if there is one. In that case it is not enough that the storage controller does not list the
+   * timeline, because the controller lists only the timelines that it manages. The operator then asks the controller explicitly whether the
+   * timeline was deleted.
    */
   readonly holder: SafekeeperId | undefined;
   /** Use only responses that the storage controller gave after this time. */

@@ -38,8 +38,8 @@ export function planDeletion(
   const deleters = deletersOf(deletedOn, members, replicas);
   if (deleters.length === 0) return undefined;
   const left = replicas.flatMap(({ id, status }) => (status === undefined ? [] : [id]));
-  // If the members are unknown, a majority of the safekeepers that have had the timeline must respond "deleted". A minority is not enough,
-  // because a safekeeper also responds "deleted" when the timeline has merely moved away from it.
+  // A safekeeper also responds "deleted" when the timeline has merely moved away from it. If the members are unknown, that cannot be ruled
+  // out. So believe in a deletion only if it is reported by a majority of the safekeepers that have had the timeline.
   const holderCount = new Set([...deleters, ...left, ...listedBy]).size;
   if (members === undefined && deleters.length < quorumSize(holderCount)) return undefined;
   const orController = evidence.ownership === 'NotConfigured' ? '' : ' or the storage controller';
@@ -75,14 +75,14 @@ export function withTombstones(
   // While no replica responds, take the members from the last known configuration.
   const isConfiguredOn = (id: SafekeeperId) =>
     newest.generation > 0 ? isMember(newest, id) : isConfigured === true && members.includes(id);
-  // A member may respond "deleted" only because a migration once removed it from the timeline. Assume so only if no other member responds
-  // "deleted", and the members are known from an earlier read.
+  // A member's response "deleted" can be out of date: a migration may have removed the member from the timeline, and a later one added it
+  // again. Allow for that only if no other member responds "deleted", and the members are known from an earlier read.
   const mayBeOld =
     members.length > 0 &&
     readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isConfiguredOn(id)).length === 1;
-  // A safekeeper can have been removed only if the members have ever changed, which a generation above 1 shows. Check the baseline's
-  // generation too, because the replicas may have been rolled back. A rescue resets the baseline's generation, so after a rescue assume a
-  // change.
+  // Check whether the timeline's members have ever changed. If not, no safekeeper can have been removed and added again. A generation above
+  // 1 shows a change, either on a replica or, in case the replicas were rolled back, in the baseline. A rescue resets the baseline's
+  // generation, so after a rescue assume a change.
   const hasChanged = Math.max(newest.generation, baseline?.generation ?? 0) > 1 || baseline?.rescue !== undefined;
   const isAddedAgain = (id: SafekeeperId) =>
     hasChanged && newest.newMembers === null && isConfiguredOn(id) && mayBeOld && !holders.includes(id);

@@ -24,9 +24,9 @@ export function withoutGeneration(observation: Observation, sources: MemberSourc
 }
 
 /**
- * Checks `spec.members`. A timeline has an odd number of members, so a list of even length lacks a member. That mistake is easy
- * to make, by naming only the safekeepers that still have the timeline. The timeline would then count as complete, and a copy
- * would be made with too few witnesses.
+ * Takes the members from `spec.members`, but distrusts a list of even length unless it names the whole cluster. A timeline has an odd
+ * number of members, so such a list probably omits one. People easily name only the safekeepers that still have the timeline. The operator
+ * would then overlook the lost replica, and would make copies with too few witnesses.
  */
 function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberSources): MemberResolution {
   const members = plainMembers(declared);

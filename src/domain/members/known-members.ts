@@ -25,8 +25,8 @@ export function knownMembers(
   memberSets: readonly Ids[],
   everybody: Ids | undefined,
 ): Ids | undefined {
-  // To pick one of the known `memberSets`, it is enough to know which peers list the timeline. So do not require `isReported` here: a peer
-  // whose disk is being refilled lists its timelines, but reports no WAL positions or computes.
+  // If exactly one known set of members contains all safekeepers that list the timeline, take that set. Their WAL positions and computes
+  // (`isReported`) are not required for this, because a safekeeper whose disk is being refilled cannot report them.
   if (hasGeneration !== false) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;

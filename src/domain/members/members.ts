@@ -67,8 +67,8 @@ export interface Members {
    */
   readonly former?: readonly SafekeeperId[];
   /**
-   * The successors that `spec.replace` names for members that are still running. A successor counts as a member whenever the safekeeper
-   * that it is to replace does not respond.
+   * `spec.replace` may name a member that is still running. This field lists the successors of such members. Whenever such a member does
+   * not respond, its successor counts as a member in its place.
    */
   readonly successors?: readonly SafekeeperId[];
 }

@@ -31,9 +31,10 @@ export function missedMembership(
 }
 
 /**
- * Finds the members that should be sent the newest membership configuration, because they have missed it. Hollow replicas are left out:
- * they have lost WAL, and the configuration would let them vote. For example, a compute that is not configured with generations creates a
- * lost replica again, empty and with generation 0.
+ * Finds the members that have missed the newest membership configuration, so that it can be sent to them.
+ *
+ * Hollow replicas are left out, because the configuration would let them vote although they have lost WAL. A hollow replica can look as if
+ * it had merely missed the configuration: a compute that does not use generations creates a lost replica again with generation 0.
  */
 export function outdatedMembers(
   observation: Observation,

@@ -34,8 +34,9 @@ export interface Migration {
    */
   readonly empty: readonly SafekeeperId[];
   /**
-   * Safekeepers that this change removes from the timeline. If one of them is unreachable during the change, WAL may be lost: the storage
-   * controller later tells it to delete the timeline, and it then also deletes WAL in remote storage that the members still need.
+   * The safekeepers that this change removes from the timeline. Removing one while it is unreachable can lose WAL. When that safekeeper
+   * returns, the storage controller tells it to delete the timeline. The safekeeper then also deletes the timeline's WAL in remote storage,
+   * which the members still need.
    */
   readonly givenUpBy: readonly SafekeeperId[];
   /** The safekeepers that this change removes from the timeline (`givenUpBy`), and that do not respond now but may return. */
@@ -52,9 +53,8 @@ export interface MigrationInput {
   /** Whether a safekeeper may be replaced now. */
   readonly mayLeave: (id: SafekeeperId) => boolean;
   /**
-   * Whether a new member is known to have lost no WAL. That is known in two cases:
-   * - The member has an intact replica.
-   * - The member has not received the timeline yet: it still responds "deleted", because it was once removed from this timeline.
+   * Whether a member that the migration adds is known to have lost no WAL. Either it has an intact replica, or it has not received the
+   * timeline yet. The latter is known only if the member was removed from this timeline in the past, and still responds "deleted".
    */
   readonly isUntouched: (id: SafekeeperId) => boolean;
   /** True if a lost replica cannot be recovered during the running migration, because too few new members are reachable and intact. */
@@ -64,10 +64,11 @@ export interface MigrationInput {
 }
 
 /**
- * The next migration that `replacements` asks for, in a timeline with a membership configuration. A migration that the operator has
- * begun is always finished or aborted, because until then every commit needs a majority of both the old and the new members. The
- * request to the storage controller is repeated until it succeeds, even if the safekeepers have the final configuration already,
- * because computes may not know the new members yet.
+ * Plans the next migration that replaces a member by its successor. Only for a timeline with a membership configuration.
+ *
+ * A migration that the operator has begun is always finished or aborted, because until then every commit needs a majority of both the old
+ * and the new members. It counts as finished only once the storage controller confirms it. Before that, computes may not know the new
+ * members, even if the safekeepers do.
  */
 export function planMigration(input: MigrationInput): Migration | undefined {
   const { members, replacements, begun } = input;
@@ -91,8 +92,8 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     const successor = replacements.get(leaving);
     if (successor !== undefined && next.includes(successor)) {
       const empty = added.filter((id) => !input.isUntouched(id));
-      // Too few of the new members are intact for a recovery. Abort the migration: then only the old members count, and a recovery can
-      // restore any replica that an old member has lost. After that the migration begins again.
+      // A new member may have lost its replica, and too few of the new members are intact to recover it. So abort the migration, and begin
+      // it again later. In between only the old members count, and a recovery can restore any replica that they have lost.
       if (empty.length > 0 && input.isStuck) return change('Abort', leaving, current, [...added, ...removed]);
       return { ...change('Migrate', leaving, next, removed), empty };
     }
@@ -102,8 +103,8 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     return begun.includes(leaving) ? change('Abort', leaving, current, [...added, ...removed]) : undefined;
   }
   const moved = input.isConfirmed ? [] : begun.filter((id) => !current.includes(id));
-  // The safekeepers have the final configuration, but the storage controller has not confirmed the migration, so request the migration
-  // again. The safekeepers in `moved` have left the timeline, and may still have their old replicas.
+  // A migration has already taken the safekeepers in `moved` out of the configuration, but the storage controller has not confirmed that it
+  // is finished. So request the migration again. Those safekeepers may still have their old replicas.
   if (moved[0] !== undefined) return change('Migrate', moved[0], current, moved);
   for (const [leaving, successor] of replacements) {
     if (!current.includes(leaving) || current.includes(successor) || !input.mayLeave(leaving)) continue;

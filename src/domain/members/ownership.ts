@@ -89,8 +89,8 @@ function objectionByPlacement(
   placement: Placement,
 ): Plan | undefined {
   const seen = Math.max(0, ...replicas.map(({ status }) => status?.membership.generation ?? 0));
-  // Only a generation above 1 shows a change of members. An imported timeline has generation 1 in the storage controller and 0 on its
-  // safekeepers, although its members have not changed.
+  // Check whether the storage controller has changed the members without the safekeepers knowing. Generation 1 is no sign of that: a
+  // timeline that was imported into the controller has generation 1 there, and 0 on its safekeepers.
   if (placement.generation > Math.max(seen, 1)) {
     const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of that change yet (the controller has generation ${placement.generation}, and the safekeepers have ${seen}).`;
     return planPendingMembership(input, members, replicas, message, unknownChange(replicas, placement));

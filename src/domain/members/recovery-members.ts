@@ -40,9 +40,9 @@ export function resolveMembers(observation: Observation, sources: MemberSources)
 }
 
 /**
- * Takes the members from the storage controller if the replicas have missed a migration, that is, if the controller has a newer
- * configuration with other members. This applies only during a rescue that replaces all replicas. Returns undefined in all other cases, and
- * also while a former member may still have a replica (see {@link findFormerHolder}).
+ * A rescue that replaces all replicas may find that the old replicas have missed a migration: the storage controller has a newer
+ * configuration with other members. This function then returns the controller's members, provided that no former member may still have a
+ * replica (see {@link findFormerHolder}). In all other cases it returns undefined.
  */
 function placedMembers(
   observation: Observation,

@@ -77,8 +77,8 @@ export function replaceMembers<Some extends Sources>(
   if (former.length === 0) return { observation, sources, former };
   for (const id of former) {
     const successor = replacements.get(id) ?? id;
-    // The checks below reject a successor that is a member already, or that would replace two members. Skip them if the members are
-    // unknown. `known` is then the whole cluster, so every successor would look like a member.
+    // Reject a successor that would replace two members, or that is a member already. That can be checked only if the members are known.
+    // Otherwise `known` is the whole cluster, and every successor would look like a member.
     if (known === cluster || !known.includes(id)) continue;
     const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
     if (twin !== undefined) {

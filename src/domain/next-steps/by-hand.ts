@@ -30,9 +30,10 @@ interface Causes {
   ChangeUnfinished: { readonly target: Ids | undefined };
   ChangeMissed: { readonly knownBy: Ids };
   /**
-   * The storage controller has changed the members, but no safekeeper has the new configuration. `finished` is set if the controller
-   * regards the migration as complete, as when the safekeepers' disks were rolled back to before the migration. Requesting the migration
-   * again does not help then, because the controller never repeats a complete migration.
+   * The storage controller has changed the members, but no safekeeper has the new configuration.
+   *
+   * `finished` is set if the controller regards the migration as complete. The safekeepers' disks may then have been rolled back since the
+   * migration. Requesting the migration again does not help in that case, because the controller never repeats a complete one.
    */
   ChangeUnknown: {
     readonly target: Ids;

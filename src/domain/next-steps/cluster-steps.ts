@@ -70,10 +70,9 @@ interface Causes {
   /** Some rescues are blocked. The cluster's message only points to the command `status`, instead of repeating each timeline's advice. */
   RescuesBlocked: object;
   /**
-   * `restore` keeps the safekeepers in `ids` from starting. `mayAwaitComputes` adds the advice to stop the computes, and is set if both of
-   * these hold:
-   * - `spec.recovery.fencing` is `Never`, so `restore` may be waiting for computes to disconnect.
-   * - Every timeline has a quorum, so it is safe to stop a compute.
+   * The safekeepers in `ids` have not started, because `restore` is still waiting. If `spec.recovery.fencing` is `Never`, it may be waiting
+   * for computes to disconnect. `mayAwaitComputes` then adds the advice to stop the computes. It is set only while stopping them is safe,
+   * which requires that every timeline has a quorum.
    */
   RestoreWaits: {
     readonly ids: readonly number[];

@@ -26,7 +26,7 @@ export interface NodeOutage {
     | 'AddNode'
     | 'RemoveFinalizer'
     | 'BringBack';
-  /** The one safekeeper that the advice names if it offers a new disk. */
+  /** The advice offers a new disk for at most one of the outage's safekeepers. This is that safekeeper's id. */
   readonly offered: number;
   readonly newDiskAt: string | undefined;
   readonly heldBy: string | undefined;
@@ -55,9 +55,10 @@ export function outlookOf({ fact, remedy, signOfLife, newDiskAt }: NodeOutage): 
 }
 
 /**
- * The advice for one outage: first a step that keeps the safekeeper's volume, and then an alternative, if there is one. If the nodes of
- * several outages in `all` are down, the first of these outages gets a single step, "bring the nodes back", which covers them all. The
- * others get only their alternatives.
+ * The advice for one outage: a step that keeps the safekeeper's volume, followed by an alternative if there is one.
+ *
+ * Several outages in `all` may each need a node brought back. That step is then shown only once, with the first of them, and covers all
+ * their nodes.
  */
 export function waysOutOf(outage: NodeOutage, all: readonly NodeOutage[] = [outage]): Way[] {
   if (outlookOf(outage) !== undefined) return [];
@@ -118,7 +119,7 @@ function whyNoNewVolume({ safekeepers, remedy, heldBy }: NodeOutage): string | u
 function alternativesTo({ remedy, nodes, offered, signOfLife, ...outage }: NodeOutage): Way[] {
   if (signOfLife !== undefined) return [];
   const onlyIf = `safekeeper ${offered} can never run on its volume again`;
-  // Without the permission to read nodes and volumes, the operator does not know whether the volume could move to another node.
+  // If the operator may not read nodes and volumes, it cannot tell a network volume from a local one. So the advice covers both.
   const place = outage.isPlaceUnchecked
     ? 'A network volume need not be given up: once its node is powered off, the taint node.kubernetes.io/out-of-service lets the pod move with its data. Before you give up a local volume, make sure that a node without a safekeeper can take the pod and a new volume. '
     : '';

@@ -45,14 +45,14 @@ interface Causes {
   ShardsDiffer: NewBranch;
   HistoriesJoined: NewBranch;
   /**
-   * The rescue has to write a WAL record, but cannot. Postgres needs that record to start, because a crashed pageserver has forgotten the
-   * record before its position. `failure` says why the write failed. It is absent if the rescue has not tried, because a compute is
-   * connected.
+   * To start at the pageserver's position, Postgres has to know the previous WAL record, but the pageserver has forgotten that record in a
+   * crash. The rescue solves this by writing a new record, and has not been able to. `failure` says why the write failed. It is absent if
+   * the rescue has not tried yet, because a compute is connected.
    */
   NoPreviousRecord: NewBranch & { readonly timelineId: TimelineId; readonly failure?: string | undefined };
   /**
-   * The pageserver's last WAL records exist only in its memory: the rescue's new replicas begin after these records. The pageserver does
-   * not upload the records, because they change no data.
+   * The rescue waits for the pageserver to upload its last WAL records, which the new replicas do not have. But these records change no
+   * data, so the pageserver does not upload them until a compute writes again.
    */
   NothingToUpload: { readonly timelineId: TimelineId };
   SafekeeperTooOld: { readonly pods: readonly PodStop[] };
@@ -61,8 +61,8 @@ interface Causes {
   /** `fencing: Never` forbids the copy to safekeeper `id` while a compute is connected. */
   FenceForbidden: { readonly id: SafekeeperId };
   /**
-   * A person has to remove the seal on safekeeper `id`. `waitingCompute` is the timeline's id, and is set if a compute that is trying to
-   * connect could then create an empty replica that blocks the rescue.
+   * A person has to remove the seal on safekeeper `id`. A compute that is trying to connect could then create an empty replica, which would
+   * block the rescue. If there is such a risk, `waitingCompute` is set to the timeline's id.
    */
   SealInTheWay: {
     readonly id: SafekeeperId;
@@ -72,7 +72,10 @@ interface Causes {
   };
   DirectoryInTheWay: {
     readonly own: PodStop;
-    /** The safekeepers on which the advice says to move the timeline's directory away: `own`, and any others with the same problem. */
+    /**
+     * A person has to move the timeline's directory away on `own`. Other safekeepers may need the same work. This field lists those that
+     * the advice names together, including `own`.
+     */
     readonly alike: readonly PodStop[];
     /** Set if a compute has to be stopped before the directory is moved away. Otherwise that compute would create the replica again. */
     readonly compute: { readonly timelineId: TimelineId; readonly writes: boolean } | undefined;
@@ -209,9 +212,9 @@ const STEPS: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => RescueO
     action: setRecovery('Cluster', 'fencing', 'Always'),
   }),
   SealInTheWay: ({ id, lift, waitingCompute, pods }) => {
-    // Once the seal is lifted, a waiting compute creates an empty replica, which the rescue then has to remove. On Neon before
-    // release-9129, the removal takes a restart of the pod, in which `restore` would seal all timelines again. So the advice offers two
-    // ways to avoid that restart:
+    // If a compute is trying to connect, it creates an empty replica as soon as the seal is lifted. The rescue has to remove that replica.
+    // Before release-9129 of Neon, that takes a restart of the pod, and `restore` would then seal all timelines again. So the person is
+    // advised to do one of these first:
     // - Upgrade Neon, which loses nothing.
     // - Stop the compute, which gives up the WAL that only the compute has.
     const first =

@@ -33,11 +33,12 @@ export interface PodRestart extends PodStop {
    */
   readonly deadlock?: Deadlock | undefined;
   /**
-   * Set if a person may repair the replica by stopping only the safekeeper's container, and keeping the pod. This is offered once a restart
-   * of the whole pod has been refused for a long time, for one of two reasons:
+   * Set if the pod cannot be restarted, but a person may repair the replica by stopping only the safekeeper's container. With
+   * `WithoutComputes`, the person must first stop the computes of all timelines that lack a replica.
+   *
+   * This is offered only after the pod's restart has been refused for a long time, for one of two reasons:
    * - The pod's data would be deleted with the pod.
    * - The repairs of several pods wait for each other, and `repair --all` cannot restart the pods together (see {@link isUnmanaged}).
-   * With `WithoutComputes`, the person must first stop the computes of all timelines that lack a replica.
    */
   readonly mayStopInPlace?: 'AnyTime' | 'WithoutComputes' | undefined;
   /**
