@@ -36,8 +36,8 @@ export class Applier {
   private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /**
-   * Before the operator restarts a pod, it reads the status of each timeline on that pod's safekeeper. Only reads made after this monotonic
-   * time count. The time stays fixed until all reads are done: with a rule such as "in the last 3 seconds", the first reads could expire
+   * Before the operator restarts a pod, it needs a fresh status of each timeline on that pod's safekeeper. A status is fresh if it was read
+   * after this monotonic time. A fixed time is used, because with a rule such as "in the last 3 seconds", the first reads could expire
    * before the last ones finish.
    */
   private readsSinceMs: number | undefined;

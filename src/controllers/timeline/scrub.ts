@@ -20,9 +20,9 @@ const TIMEOUT_MS = 20_000;
 /**
  * Compares some WAL segments between the members, and marks replicas with wrong bytes as damaged. Each `round` compares other segments.
  *
- * With three members, at most one replica is marked, because its repair needs two replicas that count as intact. A second replica with
- * wrong bytes is marked only after the first is repaired. Using that second replica in the repair is safe: it still reports correctly where
- * its WAL ends, and `restore` takes each WAL record from a member on which the record is intact.
+ * If two of three replicas have wrong bytes, only one is marked, because a repair needs two replicas that count as intact. The second is
+ * marked after the first is repaired. Until then it can safely help with that repair: it still reports correctly where its WAL ends, and
+ * `restore` takes each WAL record from a member on which the record is intact.
  */
 export async function scrub(
   context: ReconcileContext,

@@ -146,8 +146,8 @@ function outcomeEntries(
 }
 
 /**
- * Whether some replica's commit position in the stored status (`before`) is outdated. It is outdated if the new status (`after`) has a
- * different position, which was read at least `ageMs` later.
+ * Whether the status should be written just to refresh the replicas' commit positions. That is so if some replica's position has changed,
+ * and the stored value (in `before`) is at least `ageMs` older than the new one (in `after`).
  */
 export function arePositionsOutdated(
   before: SafekeeperTimelineStatus,
@@ -216,8 +216,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       safekeeperId,
       state,
       generation,
-      // Write the status when `lostSince` changes, which happens when the wall clock is adjusted. After a restart, the operator uses
-      // `lostSince` to tell which replicas were lost at the same time.
+      // After a restart, the operator compares the stored `lostSince` times to tell which replicas were lost together. These times shift
+      // when the wall clock is adjusted, so write the status then too.
       lostSince,
       state === 'Corrupt' && processStartedAt,
     ]),
@@ -307,7 +307,7 @@ function proposalEntry(proposal: Proposal): ProposalEntry {
   };
 }
 
-/** The entry `status.recovery`. It describes the running recovery, or, between two attempts, the one that has failed. */
+/** Builds `status.recovery`. That entry describes the running recovery. Between two attempts, it describes the attempt that has failed. */
 export function recoveryEntry({ intent, donor, startedAtMs, attempt, bytesDone }: RecoveryTask): RecoveryEntry {
   return {
     recipient: Number(intent.recipient),

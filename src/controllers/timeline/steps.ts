@@ -94,14 +94,14 @@ export interface Rescuing {
   readonly restarting?: SafekeeperId | undefined;
   /** The seed (a new replica without WAL) that the safekeeper gets at its next restart. */
   readonly seed?: Seed | undefined;
-  /** The members that still need a seed, which each gets when its pod restarts. Set only if the order of these restarts does not matter. */
+  /** The members that still need a seed. Each gets its seed when its pod restarts. Set only if the pods may restart in any order. */
   readonly seedsOn?: readonly SafekeeperId[] | undefined;
   /** Set if the rescue gives the timeline a new baseline. The remembered positions of the replicas are then dropped. */
   readonly baseline?: Baseline | undefined;
   /** Why the timeline was given up, if it was. */
   readonly retired?: string | undefined;
   /**
-   * The value of the annotation `safekeeper.dev/rescue`. Set only if that value has just started the rescue, or was found to be invalid.
+   * The value of the annotation `safekeeper.dev/rescue`, if this reconcile has dealt with it: it has started the rescue, or was rejected.
    */
   readonly handled?: string | undefined;
 }
@@ -135,7 +135,7 @@ export interface Judged extends Acted {
   readonly previous: TimelineVerdict | undefined;
   /** Whether the timeline no longer exists, so that the operator may forget it. */
   readonly isGone: boolean;
-  /** How long the timeline has been waiting for its current reason (`held`), or, if it no longer exists, how long it has been gone. */
+  /** How long the timeline has been waiting for the reason in `held`. If the timeline no longer exists: how long it has been gone. */
   readonly waitedMs: number;
 }
 

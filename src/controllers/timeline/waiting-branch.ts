@@ -22,8 +22,8 @@ export function judgeWaitingBranch({ cluster, record, timeline, observation }: O
     ({ timelineId }) => causeOfLoss(record.branches, timelineId) === undefined,
   );
   if (exposed.length === 0) return undefined;
-  // Ask the pageserver again, and reconcile the timeline if the pageserver's position has changed. A crash can take the pageserver back to
-  // an LSN before these branch points, and the safekeepers' statuses would not show that crash.
+  // These branches become unreadable if a crash takes the pageserver back to an LSN before their branch points. The safekeepers' statuses
+  // would not show such a crash. So ask the pageserver again, and reconcile the timeline if the pageserver's position has changed.
   const { lowestLsn } = ingested;
   positions.read(
     timeline,

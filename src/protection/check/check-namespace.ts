@@ -114,9 +114,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? storeFindings(await unreported(), view);
-  // Whether the manifests that `check` prints would fix the finding. For the three reasons listed below, that depends on the cause, so
-  // search the finding's advice for the instruction to apply the manifests. If an earlier release wrote the status, no other field gives
-  // the answer.
+  // Whether applying the manifests that `check` prints would fix the finding. The three reasons listed below have several causes, and the
+  // manifests fix only some. So look whether the finding's advice says to apply them. A status from an earlier release has no other field
+  // that would tell.
   const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&

@@ -7,9 +7,9 @@ import type { Pod } from '../pods/pod.ts';
 // templates, or the permissions in their namespace.
 
 /**
- * These patterns recognize findings that merely say "not tested yet", for example that no dry run has been made. Only the text identifies
- * such a finding: its `reason`, `Undetermined`, is shared with other findings, and a status written by another release of the operator has
- * no other reliable field.
+ * These patterns recognize findings that merely say "not tested yet", for example that no dry run has been made. They match the text,
+ * because nothing else is reliable: other findings have the `reason` `Undetermined` too, and the status may have been written by another
+ * release of the operator.
  */
 const NO_DRY_RUN = /^The next pod of .* has not been tried yet/;
 const NO_PERMISSION = /^Allow dry runs of pods/;
@@ -28,9 +28,8 @@ export function awaitsProof({ reason, message, fix }: StoredFinding, pods: reado
 }
 
 /**
- * Whether the pod's `restore` container is from an earlier release. When the container exits, it writes its revision number into its
- * termination message, and that number decides. Without the message, the container counts as outdated if its image differs from the
- * operator's.
+ * Whether the pod's `restore` container is from an earlier release. Normally the revision number in the container's termination message
+ * tells. If there is no such message, the result is true if the container's image differs from the operator's.
  */
 export function isOutdated(pod: Pod, operatorImage: string): boolean {
   const report = restoreReport(pod);

@@ -31,8 +31,8 @@ function ofOnePod([key]: Label): boolean {
 }
 
 /**
- * Whether the label belongs to one particular pageserver, and not to all. Where each pageserver has its own workload, the value of such a
- * label ends in a number: `id: "1"`, `app: pageserver-1`.
+ * Whether the label identifies a single pageserver, as `id: "1"` or `app: pageserver-1` does. Such labels occur where each pageserver has
+ * its own workload.
  */
 function ofOneInstance(label: Label): boolean {
   return ofOnePod(label) || /(^|-|pageserver)\d+$/.test(label[1]);

@@ -99,8 +99,8 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
 }
 
 async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
-  // Propose `replaceVolumesAfter` only if there are local volumes and Kubernetes supports admission policies. The proposed spec has
-  // `guardRollouts` exactly if these policies are supported, so test that field.
+  // Propose `replaceVolumesAfter` only if there are local volumes and Kubernetes supports admission policies. `guardRollouts` stands in for
+  // the second test, because `check` turns it on exactly if such policies are supported.
   const isUseful =
     evidence.spec.protection?.guardRollouts === true && (await hasLocalVolumes(client, evidence, signal));
   return isUseful ? { settings: USUAL_DELAY, note: REPLACEMENT_NOTE } : {};

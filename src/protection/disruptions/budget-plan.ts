@@ -14,18 +14,19 @@ export interface BudgetPlan {
  * Plans the PodDisruptionBudget of a cluster's pods. The budget has one of two forms:
  * - It allows one eviction, and counts only the pods with the label `verified`: those whose safekeeper was seen with all its replicas. So a
  *   pod that comes back ready but empty blocks further evictions, even while the operator is down.
- * - It allows no eviction. It then selects all pods, because a pod without that label may have the only copy of some WAL.
+ * - It allows no eviction, and selects all pods. Even a pod without the label needs protection, because it may have the only copy of some
+ *   WAL.
  *
- * `mayLabel` is true if the caller updates the label `verified` on the pods before it writes the budget. Otherwise a label may be
- * missing, and the budget then counts all ready pods instead.
+ * `mayLabel` says whether the caller updates the labels before it writes the budget. If it does not, and a pod lacks a label that it should
+ * have, the budget counts all ready pods instead.
  */
 export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | 'Keep' | 'Remove' {
   const { pods, status, name, spec } = view;
   if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'Remove';
   const { selector } = spec.source.pods;
   const good = pods.filter((pod) => !isTerminating(pod) && (isVerified(view, pod) || wasVerified(view, pod)));
-  // If the operator cannot scan the safekeepers, leave the PodDisruptionBudget unchanged, as if the operator were down. But do so only
-  // while every needed safekeeper still has a pod that was seen with all its replicas.
+  // `status.maintenance` is missing while the operator cannot scan the safekeepers. Leave the PodDisruptionBudget unchanged then, as if the
+  // operator were down. But do so only if every safekeeper that timelines depend on still has a pod that was seen with all its replicas.
   if (status.maintenance === undefined && neededIds(view).every((id) => good.some((pod) => idOf(view, pod) === id)))
     return 'Keep';
   const heldBy = objectionToAny(view);
@@ -33,9 +34,9 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (!mayLabel && !good.every((pod) => wasVerified(view, pod)))
     return { heldBy, spec: { minAvailable: Math.max(1, good.length, pods.filter(isReady).length) - 1, selector } };
   const matchLabels = { ...selector.matchLabels, [podMarks.verified]: name };
-  // Do not count a pod that is not ready and that no timeline depends on. That is safe only if the caller also removes the pod's label
-  // `verified` (`mayLabel`). With the label, the pod would still be in the budget, and once it became ready, the budget would allow two
-  // evictions instead of one.
+  // Leave out pods that are not ready and that no timeline depends on, but only if the caller also removes their label `verified`
+  // (`mayLabel`). The budget selects pods by that label. If a pod were selected but not counted here, the budget would allow two evictions
+  // instead of one as soon as that pod became ready.
   const counted = mayLabel ? good.filter((pod) => !isUnreadySpare(view, pod)) : good;
   return { heldBy, spec: { minAvailable: Math.max(1, counted.length) - 1, selector: { ...selector, matchLabels } } };
 }

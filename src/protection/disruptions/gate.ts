@@ -32,8 +32,8 @@ export type Purpose =
   /** The operator restarts a pod so that `restore` replaces bad replicas. Restarts for a rescue have this purpose too. */
   | 'Repair'
   /**
-   * The operator restarts this pod together with another pod that a rescue needs restarted. That is allowed only if none of this pod's
-   * timelines can commit anyway.
+   * A rescue has to restart another pod, and the operator restarts this pod at the same time. That is allowed only if all timelines on this
+   * pod are unable to commit anyway.
    */
   | 'JoinRescue'
   /** The command `repair --all`. */
@@ -82,16 +82,16 @@ type Rule = { readonly except: readonly Purpose[] } & (
  */
 const ORDERED = ['Request', 'RestartAll', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /**
- * The kinds of pod removal that are allowed even if the new pod cannot be scheduled on the old pod's node. Either the pod is meant to leave
- * that node, or its safekeeper is not serving anyway.
+ * The kinds of pod removal that do not depend on the new pod starting on the same node. In each of them, either the pod is meant to leave
+ * its node, or its safekeeper is not serving anyway.
  */
 const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** The removals that are allowed even if the new pod will have no `restore` container. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /**
- * The kinds of pod removal that are allowed even if it is uncertain whether the new pod will work. Two kinds need certainty:
- * - `Adopt`, a restart that adds `restore`, because it can be postponed without harm.
- * - `RestartAll`, because it leaves no safekeeper running.
+ * The kinds of pod removal that go ahead even if it is uncertain whether the new pod will work. Two kinds are not in this list:
+ * - `Adopt` (a restart that adds `restore`) can be postponed without harm.
+ * - `RestartAll` is too risky, because it leaves no safekeeper running.
  */
 const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'JoinRescue', 'Request'] as const;
 /** All purposes but `RestartAll`. */
@@ -151,8 +151,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   BudgetClosed: {
     ask: whyBudgetHolds,
-    // This rule applies only to drains. A drain may evict any of the pods, so the cluster must be able to spare each pod. Every other
-    // removal concerns one particular pod, and the rule `Needed` checks whether the cluster can spare that pod.
+    // This rule applies only to drains. A drain may evict any pod, so the cluster must be able to spare whichever it picks. The other kinds
+    // of removal name their pod, and are checked by the rule `Needed` where necessary.
     except: ['Adopt', 'Rollout', 'Repair', 'JoinRescue', 'Request', 'RestartAll', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },

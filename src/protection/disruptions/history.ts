@@ -32,8 +32,8 @@ function resultOf(view: ClusterView, { safekeeper, podUid, cause }: PodEvent): P
 }
 
 /**
- * Whether this pod's repair is still under way. While it is, ignore the safekeeper's `result` in `status.protection.backoffs`, because that
- * is the result of an earlier repair.
+ * Whether this pod's repair is still under way. If so, the safekeeper's `result` in `status.protection.backoffs` belongs to an earlier
+ * repair, and must be ignored.
  */
 function isBeingRepaired({ status }: ClusterView, podUid: string | undefined): boolean {
   const repair = status.protection?.repair;

@@ -32,9 +32,9 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
     (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (!keepsDisk && lacksQuorum)
     return "some timelines have no majority, and this safekeeper's disk may have their last copy";
-  // A safekeeper that has all its replicas (`isVerified`) may stop only after the others were seen with all of theirs. A safekeeper with a
-  // bad replica is exempt from this rule. Without the exemption, two safekeepers with bad replicas would each wait for the other's repair,
-  // even if they have no timeline in common.
+  // Normally a safekeeper may stop only after all others were seen with all their replicas. That rule is skipped if this safekeeper was not
+  // seen with all its own (`isVerified` is false). Otherwise two safekeepers with bad replicas would each wait for the other's repair, even
+  // if they have no timeline in common.
   return objection(view, id, isVerified(view, pod));
 }
 
@@ -127,8 +127,8 @@ export function absentIds(view: ClusterView, id: number | undefined): number[] {
 }
 
 function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Pod) => boolean): number[] {
-  // A safekeeper that is being restarted for a repair counts as one that timelines depend on. That holds even if a person has declared it
-  // gone for good (`rescue --gone`).
+  // Besides the safekeepers that timelines depend on, check the one that is being restarted for a repair. Do so even if a person has
+  // declared that safekeeper gone for good (`rescue --gone`).
   const repair = view.status.protection?.repair;
   const restarted = repair !== undefined && isUnderWay(repair) ? [repair.safekeeper] : [];
   return [...new Set([...neededIds(view), ...restarted])].filter(

@@ -79,8 +79,9 @@ export function whyNoRestore(view: NextPodView, pod: Pod): { message: string; ad
 }
 
 /**
- * Delays a pod's restart until the operator has tried to create the new pod in a dry run. A failed dry run counts too. Otherwise a missing
- * permission for dry runs would block all restarts, for example after somebody has upgraded the operator's image but not its RBAC rules.
+ * Holds back a pod's restart until the operator has attempted a dry run of creating the new pod. The attempt need not succeed. Otherwise an
+ * operator without the permission for dry runs could never restart a pod. That permission is missing, for example, if somebody has upgraded
+ * the operator's image but not its RBAC rules.
  */
 export function whyUntried(view: NextPodView, pod: Pod): string | false {
   const { restore, admission } = rehearsalOf(view, pod) ?? {};

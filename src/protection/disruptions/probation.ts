@@ -9,8 +9,8 @@ import type { WantedRepairs } from '../scanned-cluster.ts';
 const PROBATION_MS = 60_000;
 
 /**
- * Keeps a safekeeper that was just repaired from being restarted again at once. Its freshly copied replica still looks as if it had lost
- * WAL (is *hollow*) until the compute has brought it up to date. So it is too early to tell whether the repair has failed.
+ * Keeps a safekeeper that was just repaired from being restarted again at once. A freshly copied replica can look as if it had lost WAL
+ * until the compute has brought it up to date. That is no sign yet that the repair has failed.
  */
 export function exceptOnProbation(view: ClusterView, wanted: WantedRepairs, nowMs: number): WantedRepairs {
   const isOnProbation = (id: number, names: readonly string[]) => {

@@ -18,13 +18,14 @@ import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 /**
- * How long a repair waits for a restarted safekeeper to respond, if a person had declared that safekeeper gone for good (`rescue --gone`).
- * Such a safekeeper can need a repair because it has come back after all. The time counts from the decision to restart it.
+ * A person may declare a safekeeper gone for good (`rescue --gone`), and yet it may come back and be restarted for a repair. The repair
+ * then waits only this long for the safekeeper to respond, counted from the decision to restart it.
  */
 const GONE_AGAIN_MS = 2 * 60_000;
 /**
- * How long a repair waits for a restarted safekeeper that was declared gone for good (`rescue --gone`), if the pod's `restore` container
- * responds. `restore` may be copying timelines, so this wait is longer than the normal one, `GONE_AGAIN_MS`.
+ * A person may declare a safekeeper gone for good (`rescue --gone`), and yet it may come back and be restarted for a repair. While the new
+ * pod's `restore` container responds, the repair waits up to this long for the safekeeper. That is longer than `GONE_AGAIN_MS`, because
+ * `restore` may be busy copying timelines.
  */
 const GONE_IN_RESTORE_MS = 15 * 60_000;
 const CRASHES_MIN = 2;
@@ -41,8 +42,8 @@ export const CRASHING = 'Crashing';
  */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 /**
- * A limit on restarts that do not help a safekeeper that crashes or has a stuck replica. Normally the operator holds back a further restart
- * only if the same timelines are affected again. After this many restarts, it does so whichever timelines are affected.
+ * The operator restarts a safekeeper that crashes or has a stuck replica, in the hope that this helps. If it does not, another restart is
+ * held back, unless other timelines are affected this time. After this many useless restarts, it is held back even then.
  */
 const GUESSES_MAX = 2;
 
@@ -57,8 +58,8 @@ export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
   const { nowMs } = view;
   const { repair: last, backoffs: stored = [] } = view.status.protection ?? {};
   const backoffs = stored
-    // A backoff is the delay before a safekeeper's next restart. Drop backoffs that ended more than `PAUSE_MAX_MS` ago. Also drop those
-    // that end more than `PAUSE_MAX_MS` from now, which happens only if the clock was set back.
+    // A backoff is the delay before a safekeeper's next restart. Forget a backoff once it has been over for `PAUSE_MAX_MS`. Also forget one
+    // that ends more than `PAUSE_MAX_MS` in the future, which happens only if the clock was set back.
     .filter(({ until }) => until === undefined || Math.abs(nowMs - Date.parse(until)) <= PAUSE_MAX_MS)
     .map((backoff) => withResult(view, backoff, wanted, nowMs));
   const result = (repair: Repair | undefined, all = backoffs) => ({
@@ -142,8 +143,8 @@ function isStepOfRescue({ cause, restarts }: RepairBackoff): boolean {
 }
 
 /**
- * Fills in `backoff.result`, which says whether the safekeeper's last repair has helped. The repair succeeds as soon as the new pod has all
- * its replicas. If the same replicas need another repair before that, the repair has failed.
+ * Records in `backoff.result` whether the safekeeper's last repair has helped. The repair has succeeded once the new pod has all its
+ * replicas. It has failed if the same replicas need a repair again without the pod ever getting that far.
  */
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;

@@ -25,8 +25,8 @@ export function companionsOf(view: GateView, wanted: WantedRepairs, first: Pod):
 }
 
 /**
- * Whether a rescue has recently restarted this pod. Such a pod is left out of the next joint restart of several pods. The earlier restart
- * may have failed because pods that started together could not reach each other, and that would happen again.
+ * Whether a rescue has recently restarted this pod. If so, the pod is not restarted together with other pods now. Pods that start together
+ * may be unable to reach each other. That may be why the last restart did not help, and it would happen again.
  */
 function wasJustRestarted(view: ClusterView & Pick<GateView, 'nowMs'>, pod: Pod): boolean {
   return (view.status.protection?.history ?? []).some(

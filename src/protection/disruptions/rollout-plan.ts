@@ -45,9 +45,9 @@ export function planRollout(view: RolloutView): Restart | undefined {
       kind: 'Delete',
       cause: 'Rollout',
       pod: broken,
-      // `purpose` selects the safety checks before the deletion (gate.ts). A ready pod may still serve computes, even if it missed the
-      // operator's last scan. So it gets `Rollout`, which checks that the new pod can start. A pod that is not ready gets `Revive`, which
-      // skips that check.
+      // `purpose` selects the safety checks before the deletion (gate.ts): `Rollout` checks that the new pod can start, and `Revive` does
+      // not. A ready pod needs that check, because it may still serve computes. It counts as broken only because the operator's scans have
+      // not seen it with all its replicas.
       purpose: isReady(broken) ? 'Rollout' : 'Revive',
     });
   const pod = outdated.find(isReady);

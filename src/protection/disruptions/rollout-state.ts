@@ -14,14 +14,14 @@ export type RolloutState =
   /** The pod is being removed because its workload was scaled down, or the pod has no StatefulSet or Deployment. */
   | 'Released'
   /**
-   * The pod's Deployment could start the new pod while the old one still runs. `maxSurge: 0` would not prevent that if our admission policy
-   * refused the old pod's deletion, so the operator does not guard this rollout.
+   * The pod's Deployment may start a new pod while the old one still runs, so the operator does not guard its rollouts. `maxSurge: 0` does
+   * not help: if our admission policy refused the old pod's deletion, the Deployment could start the new pod anyway.
    */
   | 'Surging'
   /**
-   * The rollout is stuck: the pod's StatefulSet has a broken pod, and deleting that pod would only bring it back with the old template (see
-   * `comesBackOutdated`). The operator would wait for the broken pod for ever, so it leaves this rollout to Kubernetes, even with
-   * `guardRollouts`.
+   * The pod's StatefulSet has a broken pod that the operator cannot update: if deleted, it would come back with the old template (see
+   * `comesBackOutdated`). A rollout by the operator would wait for that pod for ever. So the operator leaves this rollout to Kubernetes,
+   * even if `guardRollouts` is on.
    */
   | 'Deadlocked';
 

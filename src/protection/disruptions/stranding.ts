@@ -143,8 +143,8 @@ function fitsNoNode(next: Pod, { allNodes: nodes, volumes, neighbours: pods }: S
 }
 
 /**
- * Treats a Node that has not reported any conditions yet as ready, and ignores the taint `not-ready` that Kubernetes puts on every new
- * Node. The safekeeper's pod already runs on this node, which shows that the node works.
+ * Treats a new Node as ready if it has not reported any conditions yet. Kubernetes gives every new Node the taint `not-ready`, which is
+ * ignored here. The node evidently works, because the safekeeper's pod already runs on it.
  */
 function unlessUnreported(node: Node): Node {
   if (node.status?.conditions !== undefined) return node;

@@ -9,15 +9,15 @@ import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 // same moment.
 
 /**
- * How long the lock that lets only one safekeeper pod stop at a time stays valid. It must last until the API server has accepted the pod's
- * deletion, and other admission webhooks can delay a deletion by this long.
+ * A caller takes a lock before it removes a safekeeper pod. The lock expires after this time. It must last until the API server has
+ * accepted the pod's deletion, which other admission webhooks can delay by this long.
  */
 const TURN_MS = 30_000;
 
 /**
- * Reads the lock that a caller must take before it removes a safekeeper pod. The lock is an annotation on one of the cluster's pods, which
- * need not be the pod to remove. Returns the UIDs of the pods that may be removed under the lock: the main pod first, then any pods that
- * are deleted with it. Empty if the given pod has no such annotation, or if the lock has expired.
+ * Returns the UIDs of the pods that somebody has got permission to remove, main pod first. That permission is a lock, stored as an
+ * annotation on one of the cluster's pods, which need not be among those to remove. Empty if the given pod does not carry the lock, or if
+ * the lock has expired.
  */
 export function turnOn({ metadata }: Pod, nowMs: number): string[] {
   const [uid = '', at = '', ...companions] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
@@ -46,11 +46,11 @@ export async function takeTurn(
 
 /**
  * Takes the lock that allows removing the pods in `group` together. Returns those pods as they are now, or no pods if somebody else took
- * the lock first. The lock blocks other removals only until the group's first pod is terminating. From then on, the rules in gate.ts block
- * them.
+ * the lock first. Once the group's first pod is terminating, the lock no longer counts, because the rules in gate.ts then forbid other
+ * removals.
  *
- * The lock is an annotation on one of the cluster's pods: the first in alphabetical order. Writing the annotation succeeds only if that pod
- * is unchanged since the caller read it. So if two callers try at the same time, only one gets the lock.
+ * The lock is an annotation on the cluster's alphabetically first pod. Writing the annotation succeeds only if that pod is unchanged since
+ * the caller read it. So if two callers try at the same time, only one gets the lock.
  */
 export async function takeTurnFor(
   client: Pick<KubeClient, 'mergePatch'>,

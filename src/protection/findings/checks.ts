@@ -225,8 +225,8 @@ function checkWalLength(evidence: Evidence): Finding[] {
   const proofs = pods.flatMap((pod) => restoreReport(pod)?.proof ?? []);
   const problem = proofs.find(({ streamProblem }) => streamProblem !== undefined)?.streamProblem;
   const hasRestore = pods.every((pod) => findRestore(pod) !== undefined);
-  // A pull fails if the timeline has too many WAL segments, but streaming the WAL has no such limit. So report nothing if `restore` is
-  // known to be able to stream from another safekeeper.
+  // A timeline with too many WAL segments cannot be copied with Neon's `pull_timeline`. But `restore` can also stream the WAL, which has no
+  // such limit. So report nothing if a `restore` container has shown that streaming works.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
   const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver still lacks. A copy to another safekeeper has to include them, and fails if there are more than ${limits.snapshotSegmentCountMax}.`;
   const lead = 'Give the safekeepers --remote-storage, or';

@@ -33,8 +33,8 @@ export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
 }
 
 /**
- * Whether the pod's replacement would get a `restore` container that does not read the ledger. False if the pod template has no `restore`,
- * because the webhook then adds an up-to-date container.
+ * Whether the pod's replacement would get a `restore` container that does not read the ledger. Only a `restore` that is written into the
+ * pod template can be that old. Without one, the webhook adds an up-to-date container, so the result is false.
  */
 function lacksLedger(pod: Pod, next: Pod): boolean {
   const report = findRestore(pod)?.image === findRestore(next)?.image ? restoreReport(pod) : undefined;

@@ -322,8 +322,8 @@ function checkNetwork(evidence: Evidence): Finding[] {
 }
 
 /**
- * The pods that are not on a dead node. Only for these pods do the problems of `restore` become findings. On a dead node, `restore` can
- * never run again to show that a problem is fixed. The finding would stay for ever, and keep the safekeeper from getting a new volume.
+ * The pods that are not on a dead node. Problems of `restore` are reported only for these pods. On a dead node, `restore` can never run
+ * again to show that its problem is fixed. A finding about it would stay for ever, and keep the safekeeper from getting a new volume.
  */
 function outsideOutages({ pods, status }: Evidence): Pod[] {
   const down =

@@ -14,8 +14,8 @@ export interface Survey {
     /** The timeline for which a copy would have to transfer the most WAL segments. */
     readonly longest: { readonly name: string; readonly segments: number };
     /**
-     * The first timeline whose lost replicas could not be restored because of its Postgres version. The timeline has no membership
-     * generations, so it depends on `restore`, and `restore` cannot read the WAL of that version.
+     * The first timeline with a Postgres version whose WAL `restore` cannot read. Timelines with membership generations are left out,
+     * because their lost replicas can be restored without `restore`.
      */
     readonly unreadable?: { readonly name: string; readonly pgVersion: number } | undefined;
   };

@@ -5,8 +5,8 @@ import { type Survey, survey } from './survey.ts';
 
 const RETRY_MS = 60_000;
 /**
- * The operator regularly asks each safekeeper for its settings and timelines. Between two requests it waits at least this long per
- * timeline, because each timeline adds about 1.5 KiB to the response.
+ * Spaces out the requests for a safekeeper's settings and timelines. The pause between two requests is at least this value times the number
+ * of timelines, because each timeline adds about 1.5 KiB to the response.
  */
 const PAUSE_PER_TIMELINE_MS = 50;
 

@@ -108,8 +108,8 @@ export class Registrar {
       const version = await this.recent.version.get(undefined, POLICY_RECHECK_MS, find);
       if (version === undefined) return;
       const wanted = injects ? planStandingInjections(evidence) : new Map<number, string>();
-      // The policy is checked again whenever `input` changes. So include whether the policy added `restore` in each dry run of a pod: if
-      // somebody deletes the policy, that result changes, and the operator creates the policy again.
+      // The admission policy is checked again whenever `input` changes. `input` includes, for each dry run of a pod, whether the policy
+      // added `restore`. That is how the operator notices that somebody has deleted the policy, and creates it again.
       const input = [version, [...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
       await this.recent.policy.get(input, POLICY_RECHECK_MS, () =>
         updatePolicy(client, webhook, version, evidence, wanted, signal),

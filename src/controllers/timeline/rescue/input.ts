@@ -79,8 +79,8 @@ export async function gatherInput(
 }
 
 /**
- * The pageserver's last commit (`RescueInput.pageserverCommit`). `restore` needs it to check that partial segments in remote storage
- * continue the pageserver's WAL.
+ * Asks the pageserver for the time of its last commit, if the rescue is about to use partial segments from remote storage. `restore` needs
+ * that time to check that those segments continue the pageserver's WAL.
  */
 async function commitForRestore(observed: Observed, signal: AbortSignal) {
   const { rescue } = observed;
@@ -98,24 +98,26 @@ export function lastCommitOf(
 }
 
 /**
- * Returns the baseline of the history that the rescue will keep. If the replicas have two conflicting histories, this function chooses one,
- * but only while the rescue is being planned. A running rescue must not choose, because the person who approved it did not know of the
- * second history.
+ * Returns the baseline of the history that the rescue will keep. If the replicas have two conflicting histories, one is chosen while the
+ * rescue is being planned. If the conflict appears only after the rescue has started, nothing is chosen, because the person who approved
+ * the rescue did not know of the second history.
  */
 function historyFor({ rescue, record }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
   const logs = planned.replicas.flatMap(({ status }) => status ?? []);
   const chooses = !isUnderWay(rescue) && pageserver.kind === 'Position';
   const chosen = chooses ? proposeHistory(planned.baseline, logs, pageserver) : planned.baseline;
-  // The stored baseline knows up to which LSN all shards have the same WAL. Carry that LSN over, because it holds for either history.
+  // A tenant may be split over several pageservers (shards). The stored baseline says up to which LSN they all have the same WAL. Copy that
+  // LSN into the result, because it stays true whichever history the rescue keeps.
   return chosen === undefined ? undefined : withAgreedShards(record.positions.baseline, chosen);
 }
 
 /**
- * The term of a compute that the rescue distrusts, because the compute may have started on outdated replicas and overwritten commits.
- * - If two histories conflict, this is the highest term in either of them. It is undefined until the pageserver's position is known,
- *   because only the pageserver can show which history to keep.
- * - If the last rescue has rejected a running compute, this is that compute's term. It is undefined again once another compute has
- *   committed on the rescued timeline.
+ * A compute that has started on outdated replicas may have overwritten commits. If the rescue suspects a compute of that, this function
+ * returns that compute's term. There are two cases:
+ * - The replicas have two conflicting histories. The result is the highest term in either. It stays undefined until the pageserver's
+ *   position is known, because only the pageserver can show which history to keep.
+ * - The last rescue has rejected a running compute. The result is that compute's term, until another compute has committed on the rescued
+ *   timeline.
  */
 function doubtedTermOf({ rescue }: Observed, { baseline }: Decision['planned'], pageserver: RescueInput['pageserver']) {
   if (baseline?.conflict !== undefined) return pageserver.kind === 'Position' ? baseline.term : undefined;
@@ -143,8 +145,8 @@ export async function isDeletedAtPageserver({ cluster, timeline }: Observed, sig
 }
 
 /**
- * Whether the timeline was idle just before its replicas were lost. Once a rescue plan in the status says so, later reconciles keep that
- * answer, unless they find WAL beyond the last commit that the plan knew of.
+ * Whether the timeline was idle just before its replicas were lost. If the rescue plan in the status already says that it was idle, that
+ * answer stands. It changes only if WAL turns up after the last commit that the stored plan knew of.
  */
 export function judgeRest(
   { status, record, cluster, clock }: Observed,
@@ -164,8 +166,8 @@ export function judgeRest(
 
 /**
  * Whether the rescue may need an exclusion: Neon's request that removes a replica from a safekeeper, and keeps computes from creating it
- * again. Without `restore` in the pods, the answer is always yes. With `restore`, it is yes only if some member has neither a replica nor a
- * sealed placeholder.
+ * again. In pods without `restore`, the rescue may always need one. In pods with `restore`, it may need one only if some member has nothing
+ * for this timeline: no replica, and no placeholder from `restore` (a seal).
  */
 function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[]): boolean {
   const answers = managed.map((id) => observation.get(id)?.answer);
@@ -175,8 +177,8 @@ function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[])
 /**
  * The members whose `restore` container can search remote storage for partial segments (uploads of unfinished WAL files).
  *
- * Empty if any member runs an old Neon, on which a tombstone lasts until the safekeeper restarts. Before a search, the rescue may have to
- * leave a tombstone, so that no compute creates an empty replica meanwhile. A lasting tombstone would then block the rescue's own new
+ * Empty if any member runs an old Neon. Before a search, the rescue may have to block the timeline with a tombstone, so that no compute
+ * creates an empty replica meanwhile. An old Neon keeps that tombstone until the safekeeper restarts, and would refuse the rescue's own new
  * replica too.
  */
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {

@@ -19,8 +19,8 @@ export function findLastResort(context: ReconcileContext, { verdict, rescuing }:
   if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
     return undefined;
   // Do not advise a new branch in two cases:
-  // - `status.rescue.command` already shows how to create one, because the rescue has refused to go on.
-  // - A majority of the replicas is intact again, so that the timeline needs no new branch.
+  // - The rescue has refused to go on, and `status.rescue.command` already shows how to create the branch.
+  // - A majority of the replicas is intact again, so the timeline needs no new branch.
   const { refusal, command } = rescuing?.entry ?? {};
   const isAdvised = mayRetire(refusal) && (refusal !== 'NoPreviousRecord' || command !== undefined);
   const hasOtherWay = isAdvised || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');

@@ -31,8 +31,8 @@ import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 // if the WAL at its branch point is gone. The branch's own replicas may be intact.
 
 /**
- * In these phases the rescue itself has created new, empty replicas (seeds). So new replicas are no sign here that a compute has created
- * the timeline again.
+ * The phases in which a rescue has created new, empty replicas (seeds). At other times, such replicas would suggest that a compute has
+ * created the timeline again.
  */
 const SEEDED: ReadonlySet<string | undefined> = new Set(['Seeding', 'Resuming', 'Appending']);
 
@@ -59,17 +59,16 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
  * Whether the rescue plan in the status was made while the timeline had two conflicting histories. Such a plan lists the branches of both
  * histories as lost, although some may be intact.
  *
- * The baseline in memory (`before`) is not enough to tell. A conflict may have ended there while the status, which has not been written
- * since, still has the conflict and its plan.
+ * The status is checked as well as the baseline in memory (`before`), because the status can lag: it may still show the conflict and the
+ * plan after the conflict has ended.
  */
 function isFromConflict({ status }: Observed, before: Baseline | undefined): boolean {
   return (before?.conflict ?? status.baseline?.conflict) !== undefined;
 }
 
 /**
- * Once a conflict between two histories has ended, removes from the stored plan's `lostBranches` every branch that is not known to be lost.
- * A plan that was made during the conflict lists the branches of both histories, including intact ones, and the next plan would inherit
- * that list.
+ * While a timeline has two conflicting histories, its rescue plan lists the branches of both as lost, even intact ones. The next plan would
+ * inherit that list. So once the conflict has ended, this function keeps only those entries of `lostBranches` that are known to be lost.
  */
 export function withoutBranchesOfConflict(observed: Observed, { planned }: Acted): Observed {
   const { status, record } = observed;
@@ -103,11 +102,13 @@ function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
 }
 
 /**
- * Stores the highest branch point beyond the pageserver's position in the baseline (`owedLsn`), as proof that the WAL once reached that
- * far. It does so only while a member is unreachable or has lost its replica.
+ * While a member is unreachable or has lost its replica, a branch may be the only proof of how far the WAL once reached. So if branches
+ * begin after the pageserver's position, this function stores the highest of their branch points in the baseline (`owedLsn`).
  *
  * Say that a branch begins at 0/400, and the remaining replicas end at 0/300. They could elect a compute that writes different WAL from
- * 0/300 on. Only the stored 0/400 would then show that WAL was lost. Nothing is stored during a rescue, whose plan lists the branches.
+ * 0/300 on. Only the stored 0/400 would then show that WAL was lost.
+ *
+ * Nothing is stored during a rescue, because the rescue's plan already lists the lost branches.
  */
 export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
   const { cluster, record } = observed;
@@ -144,12 +145,12 @@ export function learnMissingBranchPoint(observed: Observed, { planned }: Acted):
  * WAL is gone (the *cut*), or undefined if no WAL is gone.
  */
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
-  // Without `spec.pageservers`, report no loss. The LSN only serves to find the branches that begin in the lost WAL, and only a pageserver
-  // can list branches. Saving the LSN until a pageserver is configured would do harm: intact branches that were created in the meantime
-  // would be put in doubt.
+  // The result serves only to find the branches that begin in lost WAL, and only a pageserver can list branches. So return nothing if no
+  // pageserver is configured. Keeping the LSN until one is configured would do harm: intact branches that were created in the meantime
+  // would be marked as in doubt.
   if (observed.cluster.pageservers === undefined) return undefined;
-  // If a conflict between two histories has just ended, treat all WAL after the point where they diverge as gone. A branch that begins
-  // after that point may belong to either history, because the pageserver can switch histories whenever it crashes.
+  // The timeline had two conflicting histories. Once that conflict has ended, treat all WAL after the point where they diverge as gone. The
+  // pageserver can switch between the histories whenever it crashes, so a branch that begins after that point may be built on either.
   if (before?.conflict !== undefined)
     return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
   return (
@@ -161,11 +162,11 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 }
 
 /**
- * The LSN from which a newly elected compute may have overwritten commits without the operator seeing it. For example, if the WAL is known
- * to be committed up to 0/400, and a new term begins at 0/300, the result is 0/300.
+ * Detects that a compute may have overwritten commits that no replica was known to have. For example, the operator knows of commits up to
+ * 0/400, but the replicas end at 0/300, and a new compute is elected there. The result is then 0/300.
  *
- * Undefined if the pageserver has kept running since the operator last read the timeline. Only a restarted pageserver would accept other
- * WAL in place of those commits.
+ * Undefined if the pageserver has not restarted since the operator last read the timeline. Without a restart, the pageserver would not
+ * accept other WAL in place of those commits.
  */
 function possibleCut(
   { cluster, timeline, rescue }: Observed,
@@ -177,9 +178,9 @@ function possibleCut(
 }
 
 /**
- * Detects that WAL was lost before the operator first saw the timeline. For example, the replicas that the operator knows begin at 0/400,
- * but an old disk returns with a replica that begins at 0/100. So a compute or a rescue once created the timeline again at 0/400, and the
- * result is 0/400.
+ * Detects that WAL was lost before the operator first saw the timeline. Say that the known replicas begin at 0/400, and then an old disk
+ * returns with a replica that begins earlier. This shows that a compute or a rescue once created the timeline again at 0/400. The function
+ * then returns 0/400.
  */
 function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
   if (baseline?.replacedBytes === undefined || (before?.replacedBytes ?? before?.decidedLsn) !== undefined)
@@ -189,8 +190,9 @@ function cutBeforeBaseline({ planned: { baseline, replicas } }: Acted, before: B
 }
 
 /**
- * The LSN after which a person has given up the timeline's WAL, by a rescue or with `force-donor`. The caller needs it to find the branches
- * that begin in the lost WAL. So it is undefined if the rescue's plan already lists those branches, or if no WAL is given up.
+ * A person can give up some of the timeline's WAL, with a rescue or with `force-donor`. Returns the LSN at which that WAL begins, so that
+ * the caller can find the branches that are lost with it. Undefined if no WAL is given up, or if the rescue's plan already lists those
+ * branches.
  */
 function cutByPerson(
   { rescue, record }: Observed,
@@ -198,8 +200,8 @@ function cutByPerson(
   before: Baseline | undefined,
 ): Lsn | undefined {
   const forced = forcedLog(planned);
-  // If a person has allowed a copy with `force-donor`, every reconcile plans that copy again until the recipient's pod restarts. Return an
-  // LSN only the first time, so that the loss is stored once.
+  // A person has allowed a copy that loses WAL (`force-donor`). Every reconcile plans that copy again until the recipient's pod restarts.
+  // Return the LSN only in the first of these reconciles, so that the loss is stored once.
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
@@ -212,7 +214,10 @@ function cutByPerson(
   return isOther || entry.pageserverLsn === undefined ? soundEnd(before, survivor) : undefined;
 }
 
-/** The LSN from which a compute has overwritten the timeline's WAL. Losses that a person has decided on are left to `cutByPerson`. */
+/**
+ * If a compute has overwritten some of the timeline's WAL, returns the LSN at which the overwritten WAL begins. WAL that a person has given
+ * up is handled by `cutByPerson` instead.
+ */
 function cutByNeon(
   { rescue, status, ingested }: Observed,
   { planned, rescuing }: Acted,
@@ -226,9 +231,10 @@ function cutByNeon(
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
   if (replacedLsn !== undefined) {
     const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
-    // If the pageserver has read none of the new history, it still has the original WAL up to its position. Only the WAL after that
-    // position is then gone, even if the histories diverge earlier. Assume this if the pageserver has not moved since the rescue was
-    // planned, and the new history has neither a higher term nor a later start than the old one.
+    // A compute has overwritten the WAL from `replacedLsn` on. But if the pageserver has read none of the new WAL, it still has the
+    // original WAL up to its own position, and only the rest is gone. Assume that this is so if both hold:
+    // - The pageserver's position has not changed since the rescue was planned.
+    // - Neither the timeline's term nor its start LSN has increased (`isRepeated`).
     return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
   }
   if (rescuing?.stage !== undefined)
@@ -239,9 +245,9 @@ function cutByNeon(
       pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
-  // If a new compute was elected while the rescue was only planned, treat the old WAL as gone from the start of that compute's first term.
-  // Do so even if the compute's WAL matches every commit that the operator has seen. The branches that the plan lists as lost may begin in
-  // later WAL, which the operator never saw and the compute may have overwritten.
+  // The rescue is planned but not started, and its plan lists lost branches. If a new compute has been elected meanwhile, treat the old WAL
+  // as gone from the start of that compute's first term. Do so even if the compute's WAL matches every commit that the operator has seen.
+  // Those branches may begin in later WAL, which the operator never saw and the compute may have overwritten.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
 }
@@ -255,8 +261,8 @@ function pageserverStartedMs(plan: RescueEntry | undefined): number {
 /**
  * Adds to `BranchFacts` which branches a finished rescue has left lost or in doubt.
  *
- * If this timeline is itself a lost branch, only that is added. Its ancestor's `BranchFacts` say so too, but that is not enough, because
- * Neon can detach a branch from its ancestor.
+ * This timeline may itself be a lost branch. Then only that fact is added. The ancestor's `BranchFacts` have it too, but the branch needs
+ * its own copy, because Neon can detach a branch from its ancestor.
  */
 function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
   const { timelineId } = observed.timeline;
@@ -272,9 +278,9 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
 }
 
 /**
- * The branches for which a finished rescue cannot tell whether they are intact. The WAL at their branch points was lost, and a compute has
- * since sent WAL for those LSNs. If that compute has been running since before the loss, it has sent the original WAL, and the branches are
- * intact. But it may also be a new compute that has written different WAL.
+ * The branches that a finished rescue leaves in doubt. The WAL at their branch points was lost, and a compute has since sent WAL for those
+ * LSNs. A compute that was already running before the loss sends the original WAL, and the branches are then intact. A new compute writes
+ * different WAL. The rescue cannot tell which of the two it was.
  */
 function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: RescueEntry): TimelineId[] {
   if (rescue?.phase !== 'Resuming' || entry.compute !== 'Started') return [];
@@ -285,8 +291,8 @@ function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: Rescue
 }
 
 /**
- * The branches whose data may be inconsistent, because two pageserver shards may have read different WAL up to the branch point. They are
- * returned only once, in the reconcile that retires the timeline.
+ * Two pageserver shards may have read different WAL for the same LSNs. Returns the branches that may be built on such a mix. The list is
+ * empty except in the reconcile that retires the timeline.
  */
 function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, entry: RescueEntry): TimelineId[] {
   const ingested = cluster.pageservers?.positions.ingested(timeline);
@@ -298,11 +304,11 @@ function mixedBranches({ cluster, timeline, record, status, rescue }: Observed, 
 }
 
 /**
- * Classifies the branches that begin after `cutLsn`, where the timeline's old WAL was given up. New WAL may have been written at the same
- * LSNs, so a branch may come from the old or from the new WAL.
- * - A branch is lost if it existed before the new WAL reached its branch point, or if the rescue's plan lists it as lost (`planned`).
- * - Any other branch is in doubt if it exists when the pageserver first lists the branches after the loss. A person has to decide.
- * - A branch that appears later comes from the new WAL, and is intact.
+ * The timeline's WAL after `cutLsn` is gone, and new WAL may have been written at the same LSNs. So a branch that begins after `cutLsn` may
+ * be built on the old or on the new WAL. This function decides for each such branch:
+ * - It is lost if the new WAL has not reached its branch point yet, or if the rescue's plan lists it as lost (`planned`).
+ * - Otherwise it is in doubt if it is in the pageserver's first list of branches after the loss. A person has to decide.
+ * - If it appears only later, it is built on the new WAL, and is intact.
  */
 function withListedBranches(observed: Observed, facts: BranchFacts, planned: readonly string[]): BranchFacts {
   const { cluster, timeline, record, clock } = observed;

@@ -8,11 +8,11 @@ import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { correlation, type Observed } from '../steps.ts';
 
 /**
- * Marks a replica's `peer_horizon_lsn` (the LSN that all members have reached) as invalid if it points into WAL that a rescue has given up.
- * A failed request is repeated in the next reconcile.
+ * After a rescue, a replica's `peer_horizon_lsn` (the LSN that all members have reached) may point into WAL that the rescue has given up.
+ * This function marks such a value as invalid. If the request fails, the next reconcile repeats it.
  *
- * Say that the rescue kept the WAL up to 0/300, but `peer_horizon_lsn` still says 0/400. All replicas then seem to have lost WAL, and a
- * `restore` container that does not know of the rescue would seal an intact replica.
+ * Say that the rescue kept the WAL up to 0/300, but `peer_horizon_lsn` still says 0/400. All replicas then seem to have lost WAL. A
+ * `restore` container that does not know of the rescue would treat an intact replica as bad, and seal it.
  */
 export async function voidOldHorizons(
   observed: Observed,
@@ -44,10 +44,11 @@ export async function voidOldHorizons(
 }
 
 /**
- * True while a rescue copies the survivor, and from the end of a rescue until the first commit on the rescued timeline.
+ * Whether a rescue is copying the survivor, or has ended and nothing has been committed since.
  *
- * In that period, a `peer_horizon_lsn` beyond the end of the WAL is assumed to point into the WAL that the rescue gave up. After the first
- * commit, such a value could also mean that WAL was lost again, so the caller needs more evidence before it invalidates the value.
+ * The caller has found a `peer_horizon_lsn` beyond the end of the WAL. If the result is true, that value is assumed to point into the WAL
+ * that the rescue gave up. After a new commit, it could also mean that WAL was lost again, so the caller needs more evidence before it
+ * marks the value as invalid.
  */
 function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
   if (rescue?.phase !== 'Done' || baseline === undefined) return rescue?.phase === 'Copying';

@@ -86,9 +86,10 @@ async function exclude(observed: Observed, { id, seed }: Extract<Change, { kind:
   const { timeline, observation } = observed;
   const client = clientIn(observed, id);
   if (seed !== undefined) await client.createTimeline({ timeline, ...seedSettings(seed) }, signal);
-  // Send the exclusion with membership generation 0. The safekeeper will accept the timeline again only with a higher generation than the
-  // exclusion's, so using the current generation would block the replica that the rescue creates next. The replica's own generation is set
-  // to 0 first, because a safekeeper refuses an exclusion with a lower generation than the replica's.
+  // Send the exclusion with membership generation 0. Afterwards the safekeeper accepts the timeline again only with a higher generation
+  // than the exclusion had. So an exclusion with the current generation would block the replica that the rescue creates next.
+  //
+  // A safekeeper refuses an exclusion whose generation is lower than the replica's. So first set the replica's generation to 0 too.
   if ((statusOf(observation, id)?.membership.generation ?? 0) > 0)
     await client.overwrite(timeline, { membership: NO_MEMBERSHIP }, signal);
   await client.exclude(timeline, NO_MEMBERSHIP, signal);
@@ -124,8 +125,8 @@ async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, s
 }
 
 /**
- * Reads the WAL in remote storage through a new, empty replica (a seed), and compares that WAL with the pageserver's and with the baseline.
- * The seed's start LSN is lowered meanwhile, because a safekeeper refuses to read WAL before a replica's start.
+ * Compares the WAL in remote storage with the pageserver's WAL and with the baseline. A safekeeper with a new, empty replica (a seed) does
+ * the reading. A safekeeper refuses to read WAL before a replica's start LSN, so the seed's start is lowered for the comparison.
  */
 async function compareThroughSeed(
   observed: Observed,

@@ -56,12 +56,14 @@ interface Offer {
 
 const POLL_MS = 1_000;
 /**
- * The pause between two reconciles of a waiting rescue grows by this many ms for each timeline that the operator tracks. So even if all
- * timelines are being rescued, at most 50 waiting rescues are reconciled a second.
+ * Slows down the polling of waiting rescues in a large cluster. The pause between two reconciles of such a rescue is at least this value
+ * times the number of timelines that the operator tracks. So even if all timelines are being rescued, at most 50 waiting rescues are
+ * reconciled per second.
  */
 const POLL_MS_EACH = 20;
 /**
- * Used instead of `POLL_MS_EACH` for rescues that wait for a pod's restart. It can be longer, because the scans notice a restart anyway.
+ * Replaces `POLL_MS_EACH` while a rescue waits for a pod's restart. Polling can be slower then, because the scans notice the restart
+ * anyway.
  */
 const RESTART_POLL_MS_EACH = 100;
 /**
@@ -87,8 +89,9 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
     return { ...acted, planned: { ...acted.planned, plan: joined }, rescuing };
   }
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
-  // If the status offers only a rescue, its message says what was lost. Otherwise the message says why an ordinary recovery is blocked.
-  // Where both a rescue and the annotation `force-donor` would work, the status offers only the rescue.
+  // Choose the status message. If a rescue is the only remedy on offer, the message says what was lost. Otherwise it says why an ordinary
+  // recovery is blocked. A possible `force-donor` does not count as a second remedy: if the rescue can run, the status offers only the
+  // rescue.
   const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
     (ordinary.proposal !== undefined && obstacle === undefined);
@@ -103,8 +106,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
 }
 
 /**
- * Builds the result of a reconcile in which the rescue has taken a step. A few fields of the new `status.rescue` are carried over from the
- * approved plan (`decided`).
+ * Builds the result of a reconcile in which the rescue has taken a step. `decided` is the plan that was approved. The new `status.rescue`
+ * keeps a few of that plan's fields.
  */
 export function inProgress(
   observed: Observed,
@@ -148,8 +151,8 @@ export function inProgress(
 }
 
 /**
- * The timeline's new baseline, or undefined if this phase of the rescue leaves the baseline unchanged. If two histories were in conflict,
- * the new baseline describes the one that the approved plan keeps.
+ * The baseline to store when the rescue enters a new phase; undefined if the baseline stays as it is. If the replicas had two conflicting
+ * histories, the result describes the history that the approved plan keeps.
  */
 function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) {
   const isChosen = baseline?.conflict !== undefined && input.baseline?.conflict === undefined;
@@ -163,8 +166,8 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
-  // Clear an abandoned rescue's `foreignTerm`, the term of a compute that was suspected of running on outdated replicas. The suspicion was
-  // wrong, since the timeline no longer needs a rescue. If the term stayed, a later rescue would reject that healthy compute.
+  // A rescue stores in `foreignTerm` the term of a compute that it suspects of running on outdated replicas. If the rescue was abandoned
+  // and the timeline needs no other, the suspicion was wrong. Clear the term then, or a later rescue would reject that healthy compute.
   const result = status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined } : status.rescue;
   const rescuing = { entry: isKept ? result : undefined };
   const listens =
@@ -259,8 +262,10 @@ function stageOf(step: RescueStep, rescue: Rescue): NonNullable<Rescuing['stage'
 }
 
 /**
- * Whether this rescue will soon need to restart a pod. The rescues of other timelines then delay their own restarts, so that one restart
- * serves all rescues. False for a branch that waits for its ancestor's rescue, because the two rescues would otherwise wait for each other.
+ * Whether this rescue will soon need to restart a pod. If so, the rescues of other timelines delay their own restarts, so that one restart
+ * serves them all.
+ *
+ * A branch's rescue may be waiting for its ancestor's rescue. The result is then false, or each would wait for the other.
  */
 function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
   const isHeld = step.kind === 'Restart' || (step.kind === 'Wait' && step.on === 'Ancestor');

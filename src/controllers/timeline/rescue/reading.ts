@@ -20,20 +20,21 @@ export function readPageserver(observed: Observed): PageserverReading | undefine
 }
 
 /**
- * Whether the pageserver's position was read recently enough to act on it. The time that this reconcile has spent since it began to read
- * the replicas does not count. Otherwise the position would always be too old while a safekeeper's machine is dead, because every reconcile
- * waits for that safekeeper.
+ * Whether the pageserver's position was read recently enough to act on it. The age is measured at the moment when this reconcile began to
+ * read the replicas, not now. If a safekeeper's machine is dead, every reconcile waits long for it, so the position would otherwise always
+ * be too old.
  */
 export function isRecent({ clock, readAtMs }: Observed, reading: PageserverReading | undefined): boolean {
   return reading !== undefined && clock.monotonicMs() - reading.ageMs >= readAtMs - READING_AGE_MAX_MS;
 }
 
 /**
- * Whether a rescue may start although its plan is based on an old response of the pageserver (`answer`). It may if a recent response has
- * arrived meanwhile, and has the same values in all fields that the plan depends on.
+ * A rescue may start only if its plan is based on a recent response of the pageserver. In a slow reconcile, the response (`answer`) can get
+ * too old before it is used. This function lets the rescue start anyway if a recent response has arrived meanwhile, and agrees with
+ * `answer` in all fields that the plan depends on.
  *
- * This shortcut is for slow reconciles, in which a response gets too old before it is used. If the recent response has more than half of
- * its lifetime left, the result is false, because the next reconcile can simply plan with that response.
+ * The result is false if that recent response is younger than half of `READING_AGE_MAX_MS`. The next reconcile can then simply plan with
+ * it.
  */
 export function isConfirmedMeanwhile(observed: Observed, { answer }: PageserverReading): boolean {
   const later = observed.cluster.pageservers?.positions.read(observed.timeline);

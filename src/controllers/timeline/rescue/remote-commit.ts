@@ -28,8 +28,8 @@ const HAS_NO_COMMIT = 412;
 const TIMEOUT_MS = 120_000;
 
 /**
- * The time of the pageserver's last commit before `position`. A rescue uses WAL from remote storage only if that WAL has the same last
- * commit before `position`. Throws a Failure if the pageserver does not report the time now, but may later.
+ * The time of the pageserver's last commit before `position`. A rescue compares it with the last such commit in remote storage, and uses
+ * the WAL from there only if the two match. Throws a Failure if the pageserver does not report the time now, but may later.
  */
 export async function findPageserverCommit(
   { cluster, timeline }: Asking,
@@ -76,8 +76,8 @@ export async function compareRemoteWal(
   if (commit !== 'None') {
     const wal = { ...range, readByte };
     const last = await compareLastCommit(asking, wal, position, commit, signal);
-    // The WAL in remote storage may begin exactly at `position`, because a rescue or a compute has created the timeline again there. It
-    // then has no earlier commit to compare with the pageserver's. All that can be checked is that `position` is not in the middle of a WAL
+    // A rescue or a compute may have created the timeline again exactly at `position`. The WAL in remote storage then begins there, and has
+    // no earlier commit to compare with the pageserver's. In that case, go on and check only that `position` is not in the middle of a WAL
     // record.
     const beginsHere =
       last.lsn === position &&

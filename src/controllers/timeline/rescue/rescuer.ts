@@ -113,8 +113,8 @@ export class Rescuer {
     signal: AbortSignal,
   ): Promise<Acted> {
     const { object } = observed;
-    // Plan twice. The first plan only shows at which LSNs the pageserver has to be asked for the time of the last commit. The second plan
-    // uses those times, which can change whether a replica is copied.
+    // The plan depends on the time of the pageserver's last commit, which can decide whether a replica is copied. But only a plan tells up
+    // to which LSN to ask for that commit. So make a draft, ask the pageserver, and then plan again.
     const draft = judgePlan(observed, gathered, isFresh).plan;
     const times = await findTimes(observed, gathered, draft, signal);
     const input = { ...gathered, lastCommit: lastCommitOf({ ...planEntry(draft), times }) ?? gathered.lastCommit };
@@ -162,8 +162,8 @@ export class Rescuer {
       case 'Copy':
         return { step, rescue };
       case 'Restart':
-        // When the pod restarts, `restore` either creates a new, empty replica (`step.seed`) or copies the surviving replica. Only the copy
-        // may need a fence (raising the members' term), so only the copy can be forbidden by `fencing: Never`.
+        // With `fencing: Never`, the operator must not raise the members' term (a fence). That can block a restart after which `restore`
+        // copies the surviving replica. It never blocks a restart that creates a new, empty replica (`step.seed`), which needs no fence.
         return step.seed === undefined && isFenceForbidden(observed, step.id)
           ? { step: { kind: 'Wait', on: 'Compute' }, rescue, obstacle: { kind: 'FenceForbidden', id: step.id } }
           : { step, rescue, obstacle: unreadStorage(input, rescue, step) };
@@ -206,9 +206,10 @@ function allowsAutoRescue({ cluster, object }: Observed): boolean {
 }
 
 /**
- * Makes the rescue's plan, and checks whether the annotation `safekeeper.dev/rescue` approves it. If the annotation is for another plan, it
- * is marked as handled, so that it cannot start a rescue later. The plan is then made a second time, because a plan's id depends on the
- * last handled annotation.
+ * Makes the rescue's plan, and checks whether the annotation `safekeeper.dev/rescue` approves it.
+ *
+ * An annotation that names another plan is marked as handled, so that it cannot start a rescue later. That changes the plan's id, which is
+ * derived from the last handled annotation. So the plan is then made again.
  */
 function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
   const { status } = observed;
@@ -222,11 +223,11 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 }
 
 /**
- * Returns the rescue plan from the status, as input for the next plan.
+ * Returns the rescue plan in the status, which the next plan builds on.
  *
- * If the timeline has had two different histories, the next plan inherits this plan's `lostBranches`. So in that case the list is first
- * reduced to the branches that are known to be lost. The other entries may be wrong: after a crash of the pageserver, an intact branch
- * looks lost until the pageserver has read up to the branch point again.
+ * If the timeline has had two different histories, the next plan copies the list `lostBranches` from the returned plan. That list may
+ * include intact branches: after a crash of the pageserver, a branch looks lost until the pageserver has read up to the branch point again.
+ * So in that case only the branches that are known to be lost stay in the list.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
@@ -245,8 +246,8 @@ function entryOf(
 ): RescueEntry {
   const { pageserver, ancestry } = input;
   const { foreignTerm, walForeignBytes = 0 } = observed.status.rescue ?? {};
-  // `walForeignBytes` is the amount of WAL that a compute has written on outdated replicas. For the same compute, never report fewer bytes
-  // than the stored plan did. The replicas on which those bytes were counted may have been lost since.
+  // `walForeignBytes` reports how much WAL a compute has written on outdated replicas. If some of those replicas are lost later, a new
+  // count comes out too low. So never report less than the stored plan did, as long as it is about the same compute.
   const countedBytes = foreignTerm !== undefined && foreignTerm === plan.foreignTerm?.toString() ? walForeignBytes : 0;
   return {
     ...planEntry(plan),
@@ -265,8 +266,8 @@ function entryOf(
 }
 
 /**
- * Limits what a rescue does while it is not allowed to go on, for example during a pause. Such a rescue may only undo its temporary changes
- * or be cancelled. Any other step is replaced by `Wait`. If this operator is not the leader, the result is always `Wait`.
+ * Chooses the step of a rescue that must not go on, for example because the timeline is paused. The rescue may still undo its temporary
+ * changes, or be cancelled. Any other step is replaced by `Wait`. An operator that is not the leader always waits.
  */
 function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;

@@ -32,8 +32,8 @@ function endOf(pod: Pod, timelineId: string): Lsn | undefined {
 /**
  * Whether the pod may have a replica of this timeline in its `quarantine/` directory without reporting it. That is possible in two cases:
  * - The pod has no `restore` container, which would report the replica.
- * - The list of timelines that `restore` reports was truncated, and this timeline is not in it. The list begins with the timelines that
- *   have a quarantined replica. So if the last entry has none, no such timeline was cut off.
+ * - The report of `restore` was truncated, and this timeline is not in it. Timelines with a quarantined replica come first in the report,
+ *   so the truncation matters only if the last reported timeline still has one.
  */
 function mayHide(pod: Pod, timelineId: string): boolean {
   const { count = 0, timelines = [] } = pod?.sealed ?? {};
@@ -42,8 +42,9 @@ function mayHide(pod: Pod, timelineId: string): boolean {
 }
 
 /**
- * Compares the quarantined replicas of two pods, and counts the timelines whose WAL ends at a higher LSN in `pod` than in `other`. A
- * snapshot takes all timelines of a volume back to the same moment, so the count suggests which pod has the more recent disk.
+ * Helps to guess which of two pods has the more recent disk. It compares their quarantined replicas, and counts the timelines whose WAL
+ * reaches further in `pod` than in `other`. Other timelines are a useful hint, because a rollback to a snapshot takes all timelines of a
+ * volume back to the same moment.
  */
 function countLeads(pod: Pod, other: Pod): number {
   return (pod?.sealed?.timelines ?? []).filter((id) => (endOf(pod, id) ?? INVALID_LSN) > (endOf(other, id) ?? Infinity))

@@ -19,8 +19,8 @@ export async function findTimes(
 ): Promise<NonNullable<RescueEntry['times']>> {
   const { pageserver, baseline } = input;
   const { rescue } = status;
-  // Reuse the times in the status only if they belong to this same plan, and the plan has not begun. The id alone does not show that: a
-  // rescue that was abandoned after an earlier loss can have the same id.
+  // Reuse the times in the status only if they belong to this plan. Comparing the ids is not enough: the status may still show an abandoned
+  // rescue from an earlier loss, and that rescue can have the same id.
   const isSame = rescue?.phase === 'Planned' && rescue.id === plan.id && rescue.lsn === formatLsn(plan.lsn);
   const stored = isSame ? rescue.times : undefined;
   if (stored?.pageserverStarted !== undefined && !mayHaveFirstCommit(rescue, plan)) return stored;
@@ -40,15 +40,15 @@ export async function findTimes(
   if (losesLastCommits(plan)) return { ...times, ...timesOfLastCommits(plan, baseline, kept?.lastCommitMs) };
   const span = baseline.replacedSpan;
   if (span === undefined) return times;
-  // Ask the pageserver for the time of the last commit before the replaced WAL. Both histories are the same up to there, so it does not
-  // matter which of them the pageserver has.
+  // A compute has overwritten some commits with different WAL. To date that loss, ask the pageserver for the time of the last commit before
+  // the overwritten range. The old and the new WAL are the same up to there, so it does not matter which one the pageserver has read.
   const shared = await read(span.fromLsn, limits.fingerprintTimeoutMs);
   return { ...times, ...timesOfReplacedCommits(plan, span, shared?.lastCommitMs) };
 }
 
 /**
- * The period in which the lost commits were made, if a compute has overwritten them with different WAL. `lastSharedMs` is the time of the
- * last commit before the overwritten range.
+ * For commits that a compute has overwritten with different WAL, returns the period in which they were made. `lastSharedMs` is the time of
+ * the last commit before the overwritten range.
  */
 function timesOfReplacedCommits(plan: RescuePlan, span: ReplacedSpan, lastSharedMs: number | undefined) {
   return {
@@ -57,7 +57,7 @@ function timesOfReplacedCommits(plan: RescuePlan, span: ReplacedSpan, lastShared
   };
 }
 
-/** The period in which the lost commits were made, if those commits come after the end of the WAL that the plan keeps. */
+/** For a plan that gives up the newest commits, returns the period in which those commits were made. */
 function timesOfLastCommits({ lsn, committedLsn }: RescuePlan, baseline: Baseline, lastKeptMs: number | undefined) {
   const seenMs = lastCommitSeenMs(baseline);
   return {
@@ -67,17 +67,17 @@ function timesOfLastCommits({ lsn, committedLsn }: RescuePlan, baseline: Baselin
 }
 
 /**
- * The start of the period in which the lost commits were made. This is the time of the pageserver's last commit before the lost WAL
+ * The time after which the lost commits were made. Normally that is the time of the pageserver's last commit before the lost WAL
  * (`precedingMs`).
  *
- * Undefined if that commit was made after the operator had already seen the lost commits (`seenMs`, 0 if unknown). Such a commit comes from
- * a compute that started later on outdated replicas, so it does not date the loss.
+ * But that commit may be newer than the lost ones, if it comes from a compute that started later on outdated replicas. So the result is
+ * undefined if it was made after the operator had already seen the lost commits (`seenMs`, 0 if unknown).
  */
 function startOfLoss(precedingMs: number | undefined, seenMs: number): string | undefined {
   return seenMs > 0 && (precedingMs ?? 0) > seenMs ? undefined : format(precedingMs);
 }
 
-/** True if the lost commits come after the WAL that the plan keeps. False if they lie earlier, where a compute has overwritten them. */
+/** Whether the lost commits come after the WAL that the plan keeps. The alternative is that a compute has overwritten earlier commits. */
 function losesLastCommits({ replacedBytes, refusal }: RescuePlan): boolean {
   return replacedBytes === 0n || refusal === 'HistoriesJoined';
 }
@@ -92,8 +92,8 @@ function mayHaveFirstCommit(stored: RescueEntry | undefined, { pageserverLsn }: 
 }
 
 /**
- * Whether the only lost commits are those that a compute has overwritten (`fromLsn` to `untilLsn`). If the plan also gives up that
- * compute's own commits, the time of the last lost commit is unknown.
+ * A compute has overwritten the commits from `fromLsn` to `untilLsn`. Returns true if the plan loses nothing else. If the plan also gives
+ * up what that compute has written, the operator cannot tell when the last lost commit was made.
  */
 function isAllThatIsLost({ fromLsn, untilLsn }: ReplacedSpan, plan: RescuePlan): boolean {
   return lostBytesOf(plan) === untilLsn - fromLsn;
