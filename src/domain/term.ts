@@ -64,9 +64,9 @@ export function fenceTerm(highest: Term, wallTimeMs: number): Term {
 }
 
 /**
- * Whether `value` is the term of a fence that a recovery raised after the term `earlier`. A fence's term is derived from the time of day,
- * and is recognized by being a multiple of `TERMS_PER_SECOND`. A compute never has a fence's term, because its election raises the term
- * further. The rare fence whose term was not derived from the time of day is not recognized.
+ * Whether a recovery has raised a replica's term from `earlier` to `value`, as a fence. A fence's term is derived from the time of day,
+ * which makes it a multiple of `TERMS_PER_SECOND`. A compute never has that term, because its election raises the term further. In rare
+ * cases, {@link fenceTerm} cannot use the time of day, and this function misses such a fence.
  */
 export function isFenceSince(value: Term, earlier: Term): boolean {
   return value % TERMS_PER_SECOND === 0n && value >= earlier + TERMS_PER_SECOND;

@@ -116,8 +116,8 @@ export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = fa
     ancestry === undefined &&
     plan.absent.length + plan.deletes.length + plan.lostBranches.length === 0 &&
     lostBytesOf({ ...plan, remoteLsn: undefined }) === 0n &&
-    // Without a survivor, the pageserver must have stopped advancing. If it still advances although no member has WAL to send, the WAL must
-    // come from safekeepers that are not known as members.
+    // If no replica is left to copy, no member has WAL to send, so the pageserver's position should stand still. Make sure that it does. A
+    // pageserver that still advances is reading from safekeepers that the operator does not know as members.
     (plan.survivor !== undefined || input.positionUnmovedMs >= gracePeriodOf(input) / 2) &&
     replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
   );

@@ -43,22 +43,22 @@ export const REFILL_STALL_MS = 5_000;
 export function foreignTermOf(input: Evidence): Term | undefined {
   const { baseline, replicas, pageserver } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
-  // If a compute has overwritten known WAL (`replacedBytes`), the baseline already describes that compute's new history. `followed` lists
-  // the replicas that have the new history. A term that wrote their last WAL is not suspect. So `contradicts` below ignores every replica
-  // that ends in such a term, even one that has the old history.
+  // A compute may have begun a new history that replaced known commits (`replacedBytes`). The baseline then describes the new history, and
+  // `followed` lists the replicas that have it. The terms of their last WAL are trusted: `contradicts` below ignores any replica that ends
+  // in one of these terms, even a replica with the old history.
   const followed =
     baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
-  // Find out whether the pageserver has gone back to an old history, which a compute had already replaced with a new one. That can happen
-  // after a crash of the pageserver, if an old disk still has the old history.
+  // Say that a compute has replaced the timeline's history with a new one, and an old disk still has the old history. After a crash, the
+  // pageserver may go back to reading the old history. The sign is that only replicas with the old history reach the pageserver's position.
   const reaching = logs.filter((log) => pageserver.kind === 'Position' && reachesPageserver(log, pageserver));
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  // If the pageserver has gone back to the old history (`hasReturned`), nobody reads the new history any more. So report the compute that
-  // wrote the new history.
+  // The pageserver may have left a new history after a crash, and gone back to the old one (`hasReturned`). The compute that wrote the new
+  // history then confirms commits that no pageserver reads, so return that compute's term.
   //
-  // But yet another compute may have started on the old disks, and written past the pageserver's position. It shows only in a replica whose
-  // WAL differs from the pageserver's (`unheeded`). If there is such a replica, report its compute instead.
+  // There is one exception: a further compute may have started on the disks with the old history, and written WAL that differs from the
+  // pageserver's. If a replica has such WAL (`unheeded`), return the term of that WAL instead.
   const unheeded = latestOf(reaching.filter(differsFromPageserver));
   if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
@@ -78,14 +78,13 @@ export function foreignTermOf(input: Evidence): Term | undefined {
 }
 
 /**
- * Detects a compute that has started on outdated replicas, and has got the same term as another compute. The term then reveals nothing.
- * Instead, the sign is that the compute streams to a replica (`log`) whose WAL differs from the pageserver's.
+ * Detects a compute that has started on outdated replicas, in the case that its term does not give it away, because another compute had the
+ * same term. The sign is that the compute streams to a replica (`log`) whose WAL differs from the pageserver's.
  *
- * A term can be used twice in two ways:
- * - One compute was elected on replicas from before the last rescue, and the other on the replicas that the rescue created.
- * - Rolled-back disks have forgotten their votes, and have elected a second compute in the baseline's term. The first compute, which has
- *   the right history, may stream to such a disk too. So a compute is suspected only if all replicas that it streams to differ from the
- *   pageserver.
+ * Two computes can get the same term in two ways:
+ * - One was elected on replicas from before the last rescue, and the other on the replicas that the rescue created.
+ * - Disks were rolled back, forgot their votes, and elected a second compute in the baseline's term. Here one differing replica is not
+ *   enough, because the healthy compute may stream to a rolled-back disk too. All replicas that the compute streams to must differ.
  */
 function streamsOtherWal({ baseline, replicas }: Evidence, log: ReplicaStatus): boolean {
   const isWritten = (each: ReplicaStatus) => each.compute === 'Streaming' && each.term === log.lastLogTerm;
@@ -146,9 +145,9 @@ export function foreignBytesOf({ baseline, replicas }: Evidence, foreignTerm: Te
   const bytesOf = (log: ReplicaStatus) => {
     const { kind, sharedLsn = INVALID_LSN } = baseline === undefined ? {} : relate(baseline, log);
     const electedLsn = log.termHistory?.find(({ term }) => term === foreignTerm)?.lsn ?? log.flushLsn;
-    // Count the bytes from the LSN at which the replica diverges from the baseline (`sharedLsn`). If that LSN is not known, count from the
-    // start of the compute's term. That can give too few bytes: a compute gets a new term after each fence, so it may have written in
-    // earlier terms too.
+    // The compute's own WAL begins where the replica diverges from the baseline (`sharedLsn`). If that LSN is not known, use the start of
+    // the compute's term instead. The count may then be too low, because the compute may have written in earlier terms too: each fence
+    // gives it a new term.
     const fromLsn = kind === 'Other' && sharedLsn !== INVALID_LSN ? log.timelineStartLsn : electedLsn;
     return minLsn(log.commitLsn, log.flushLsn) - maxLsn(fromLsn, sharedLsn);
   };
@@ -169,9 +168,11 @@ export function knownForeignTerm(input: Evidence, planned: Term | undefined): Te
 }
 
 /**
- * Whether the compute of `term` is cleared of the suspicion that it started on outdated replicas. It is cleared once the pageserver has
- * read WAL of that term. For `doubtedTerm` there is a second way: a replica has all of the history that the rescue keeps, and WAL of that
- * term or a later one.
+ * Whether a compute that was suspected of having started on outdated replicas has turned out to be harmless. `term` is the compute's term.
+ * The compute is harmless if the pageserver has read WAL of that term.
+ *
+ * If the suspicion comes from `doubtedTerm`, weaker evidence is enough: a replica has the baseline's whole history, and its last WAL is
+ * from `term` or a later term.
  */
 function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, term: Term): boolean {
   const logs = replicas.flatMap(({ status }) => status ?? []);
@@ -181,14 +182,14 @@ function isAccepted({ replicas, ingested, baseline, doubtedTerm }: Evidence, ter
 }
 
 /**
- * Whether the replica (`log`) differs from the pageserver in WAL that is newer than the baseline. WAL counts as newer if it lies after the
- * baseline's end, or if it was written in a later term than the baseline's.
+ * Whether a compute has written new WAL to the replica (`log`), and that WAL differs from the pageserver's. WAL is new if it lies after the
+ * baseline's end, or has a later term than the baseline.
  */
 function isRejected({ baseline }: Evidence, log: ReplicaStatus): boolean {
   const { termHistory = [], sharedCommit } = log;
   const isNew = ({ term, lsn }: TermLsn) => term > (baseline?.term ?? 0n) && lsn <= (sharedCommit?.lsn ?? 0n);
-  // A difference after the baseline's end counts only if the replica has the baseline's whole history. Otherwise the replica may simply end
-  // in uncommitted WAL that a later term has replaced. Such WAL differs from the pageserver's too, but is no sign of a new compute.
+  // A replica can differ from the pageserver for a harmless reason: it ends in uncommitted WAL that a later term has replaced. To rule that
+  // out, count a difference after the baseline's end only if the replica has the baseline's whole history.
   const isAfter =
     baseline !== undefined &&
     relate(baseline, log).kind === 'Extension' &&
@@ -208,9 +209,9 @@ function isComputeProven({ compute, term, termHistory, sharedCommit, flushLsn }:
 }
 
 /**
- * Whether a compute streams to replicas that all end before the pageserver's position. The replicas' commits must then be compared with the
- * pageserver's before a rescue is planned. Without that comparison, {@link endsBeforePageserver} could mistake a healthy compute for one
- * that has started on outdated replicas.
+ * Whether a compute is streaming WAL, although every replica is behind the pageserver. That compute may have started on outdated replicas,
+ * or it may be healthy. To tell which, the caller has to compare the replicas' commits with the pageserver's before a rescue is planned.
+ * Otherwise {@link endsBeforePageserver} could suspect a healthy compute.
  */
 export function mayStreamOtherHistory(observation: Observation, { highestLsn }: Ingested): boolean {
   const logs = answersOf(observation).flatMap(({ status }) => (hasWal(status) ? status : []));
@@ -218,14 +219,15 @@ export function mayStreamOtherHistory(observation: Observation, { highestLsn }: 
 }
 
 function endsBeforePageserver(input: Evidence, log: ReplicaStatus): boolean {
-  // This function detects a compute that has started on outdated replicas, by this sign: the compute is connected and sends no more WAL,
-  // although its replicas are behind the pageserver. But a replica that merely lags looks the same if the machine of a healthy compute has
-  // died, because the connection then stays open for minutes. So rule out a compute that is proven to have the pageserver's history.
+  // A compute has probably started on outdated replicas if it is connected and has no more WAL to send, yet its replicas are behind the
+  // pageserver. A healthy compute can look the same: if its machine dies, its connection to a lagging replica stays open for minutes. So
+  // first rule out a compute that is proven to have the pageserver's history.
   if (isComputeProven(log)) return false;
   const { compute, term, lastLogTerm, peerHorizonLsn, flushLsn } = log;
   const { pageserver, ingested, replicas, memory, nowMs } = input;
-  // Do not suspect a healthy compute that is still sending the replica its missing WAL. Such a compute has set the replica's
-  // `peer_horizon_lsn` to an LSN after the end of the replica's WAL.
+  // A replica may be behind the pageserver only because a healthy compute is still sending it the WAL that it has missed. In that case the
+  // replica's `peer_horizon_lsn`, which the compute sets, lies after the end of the replica's WAL. Such a replica is no reason for
+  // suspicion.
   const isLevel = compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn <= flushLsn;
   if (pageserver.kind !== 'Position' || !isLevel) return false;
   // Prefer the pageserver's position from before the replicas were read. On a busy timeline, a position that was read later can be ahead of

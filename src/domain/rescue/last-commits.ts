@@ -50,9 +50,9 @@ export function showsNothingAfter(plan: RescuePlan, endLsn: Lsn): boolean {
 }
 
 /**
- * Whether the compute that wrote the last known WAL is still running. The evidence is that the compute has connected to an outdated or
- * empty replica since the loss. A connection that a survivor reports is no evidence, because a safekeeper goes on listing a dead compute
- * for minutes.
+ * Whether the compute that wrote the last known WAL has outlived the loss of the replicas. Only a connection that the compute has made
+ * since the loss proves that, so this function looks at outdated and empty replicas. An intact replica may report a connection from before
+ * the loss, because a safekeeper goes on listing a dead compute for minutes.
  */
 export function hasLastWriter({ replicas, baseline }: RescueInput): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;

@@ -56,8 +56,8 @@ function hasFailedStart({ input, rescue, position }: Scene, { id, status }: Hold
 function forgetElection({ input, rescue }: Scene, elected: readonly Holder[]): RescueStep | undefined {
   const { lsn, term } = rescue;
   const [first] = elected;
-  // Erase an election only if it is left over from an earlier rescue. It is not left over if its term begins after the seed's LSN: the
-  // compute that won it is then still running, and has WAL to send.
+  // Erase only an election that is left over from an earlier rescue. The term of such an election begins exactly at the seed's LSN. A term
+  // that begins at a later LSN belongs to a compute that is still running, and has WAL to send.
   const areLeftOver = elected.every(
     ({ status }) =>
       !hasWal(status) && status.termHistory?.every((each) => each.lsn === lsn && each.term <= term) === true,
@@ -90,8 +90,9 @@ export function yieldToQuorum({ input, rescue, present, replicas }: Scene, step:
 }
 
 /**
- * Whether the replica is from before the loss, rather than a seed that a compute has written to. If the pageserver has uploaded nothing, an
- * old replica and a seed begin at the same LSN. They can then be told apart only by their terms and the baseline.
+ * Tells a replica from before the loss (true) from a new replica that the rescue has created and a compute has written to (false). Normally
+ * the two begin at different LSNs. But they begin at the same LSN if the pageserver has uploaded nothing, so this function compares the
+ * replica's term and history with what is known from before the loss.
  */
 function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: ReplicaStatus): boolean {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
@@ -111,9 +112,9 @@ export function followNewWal(scene: Scene): RescueStep | undefined {
   const isReplayed = hasReplayed(rescue);
   const fedLsn = maxLsn(position.highestLsn, keepLsn);
   const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
-  // Abandon the rescue if the pageserver has begun to read the WAL of the compute in `foreignTerm`. The plan assumed that this compute had
-  // started on outdated replicas, and that the pageserver would reject its WAL. The sign of such reading is that the pageserver's position
-  // has advanced, other than by reading the replica that the rescue chose for it (`source`).
+  // The plan may assume that a running compute (`foreignTerm`) has started on outdated replicas, and that the pageserver will reject its
+  // WAL. If the pageserver reads that WAL after all, the plan is wrong, so abandon the rescue. The sign is that the pageserver has
+  // advanced. Progress from reading the rescue's source replica does not count.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isAccepted = ({ status }: Holder) =>
     status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested);

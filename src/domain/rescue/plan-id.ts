@@ -36,14 +36,13 @@ export function identify(
   // the same survivor.
   const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
   const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
-  // Keep the earlier id if the only change is that this plan keeps more WAL. To check that, hash this plan with the earlier `keepLsn`, and
-  // see whether the earlier id comes out.
+  // Keep the earlier id if the only change is that this plan keeps more WAL. To check that, hash this plan with the earlier plan's
+  // `keepLsn` and number of lost bytes, and see whether the earlier id comes out.
   //
-  // The hash also includes the size of the loss, and the earlier size is not stored. It depends on where the additional WAL came from, so
-  // try all three possibilities:
-  // - The WAL is new commits. The earlier plan then lost as many bytes as this one.
-  // - The WAL was lost, and has turned up again. The earlier loss then included it.
-  // - The WAL is partly both. The earlier loss then included the part up to the baseline's end.
+  // The earlier number of lost bytes is not stored, so try each value that it can have had:
+  // - If the additional WAL is new commits, the loss was the same as now.
+  // - If the additional WAL was lost and has turned up again, the loss included that WAL.
+  // - If it is some of each, the loss included the part up to the baseline's end.
   const lostUpTo = (committedLsn: Lsn) => lostBytesOf({ ...plan, lsn: earlier.keepLsn, committedLsn });
   const lostBefore = [lostBytes, lostUpTo(plan.committedLsn)];
   if (baseline !== undefined && plan.committedLsn <= plan.lsn) lostBefore.push(lostUpTo(baseline.endLsn));
@@ -69,8 +68,8 @@ export function withoutGrowingLoss(
   // rescue cannot use, or writing WAL that only some shards read.
   if (refusal === 'WalBehindGap' || refusal === 'ShardsDiffer' || refusal === 'HistoriesJoined')
     return { ...plan, committedLsn: INVALID_LSN, replacedBytes: 0n };
-  // Leave `committedLsn` out of the plan's id if the baseline follows a compute that started on outdated replicas. That LSN then grows with
-  // each commit of the compute, and the plan gives up all those commits anyway.
+  // A compute may have started on outdated replicas, and the baseline may now describe that compute's history. `committedLsn` then grows
+  // with each of the compute's commits. Leave it out of the plan's id, because the plan gives up all those commits anyway.
   const followsForeign = baseline?.replacedBytes !== undefined && plan.foreignTerm === baseline.term;
   return followsForeign ? { ...plan, committedLsn: INVALID_LSN } : plan;
 }

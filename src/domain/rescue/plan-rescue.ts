@@ -149,17 +149,17 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
     status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? knownCommit(status) : [],
   );
   const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
-  // If a compute has overwritten known WAL, consider only the commits of its new history. The plan reports the overwritten commits
-  // separately (`replacedBytes`). All WAL before the new history's start was committed, even if the replicas report a lower commit position
-  // after a crash.
+  // A compute may have begun a new history that replaced known commits. The plan reports those commits separately (`replacedBytes`), so
+  // only the new history counts here. Its start is a lower bound: all WAL before it was committed, even if the replicas have forgotten that
+  // in a crash.
   if (baseline?.replacedBytes !== undefined) return maxLsn(ofReplicas, baseline.startLsn);
   const { pageserverLsn = INVALID_LSN, committedLsn = INVALID_LSN } = earlier ?? {};
   const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;
   const branchPoints = branchesBeyond(pageserver, ofReplicas).map(({ lsn }) => lsn);
   const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
   const recordedLsn = isForeignCommit(input, earlier) ? INVALID_LSN : input.committedLsn;
-  // If the shards are at different positions, count the furthest position as committed too. The plan then shows the WAL that only some
-  // shards have as lost, unless the other shards can still read it from somewhere.
+  // One shard of the pageserver may have read further than the others. A pageserver reads only committed WAL, so count the furthest shard's
+  // position as committed. If the other shards can no longer get the WAL up to there, the plan then reports that WAL as lost.
   const isUneven = pageserver.kind === 'Position' && pageserver.lowestLsn < pageserver.highestLsn;
   const aheadLsn = isUneven ? pageserver.highestLsn : INVALID_LSN;
   return [recordedLsn, committedLsn, lost, aheadLsn, ...branchPoints].reduce(maxLsn, ofReplicas);

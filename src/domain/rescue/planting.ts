@@ -32,9 +32,9 @@ export function inPlantingOrder(input: RescueInput, rescue: Reseeding): Present[
 /**
  * Gives the members their seeds (new, empty replicas) in the given order. Returns the next step, or undefined once every member has a seed.
  *
- * A member with neither a replica nor a seal skips ahead if the next step would restart a pod that has all WAL up to the seeds' position.
- * Otherwise a compute could create an empty replica on that member during the restart. The empty replica and the third member could then
- * elect the compute without the WAL of the restarting pod.
+ * There is one exception to the order. Say that member A is next, and has all WAL up to the seeds' LSN, but its pod has to be restarted.
+ * Member B has neither a replica nor a seal. While A is down, a compute could create an empty replica on B, and be elected by B and the
+ * third member, without A's WAL. So B gets its seed first.
  */
 export function nextPlanting(scene: Scene, order: readonly Present[]): RescueStep | undefined {
   const { input, replicas, seed } = scene;
@@ -85,9 +85,9 @@ export function keepComputesAway(scene: Scene): RescueStep | undefined {
 }
 
 /**
- * Deletes an empty replica that a compute or an earlier rescue has left at the pageserver's position. `restore` creates just such a replica
- * when it has searched remote storage and found no WAL. So the rescue would assume that its search is done, and skip it. The replica is not
- * deleted if a connected compute could start on it.
+ * Deletes a leftover empty replica before `restore` searches remote storage for WAL. When a search finds nothing, `restore` creates an
+ * empty replica at the pageserver's position. If a compute or an earlier rescue has left such a replica, the rescue would mistake it for
+ * that result, and skip the search. The replica stays if a connected compute could start on it.
  */
 export function clearForProbe({ rescue, replicas, position }: Scene): RescueStep | undefined {
   if (!rescue.readsPartialSegments) return undefined;

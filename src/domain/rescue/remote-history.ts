@@ -54,11 +54,12 @@ export function isRemoteWalForeign(
 }
 
 /**
- * The baseline's fingerprint, if it can be used to check the WAL that remote storage has from `startLsn` to `endLsn`. For that, the
- * fingerprint must lie within this range, and end after the pageserver's `position`.
+ * The fingerprint with which to check the WAL that remote storage has from `startLsn` to `endLsn`. It is the baseline's fingerprint,
+ * provided that it lies within this range, and ends after the pageserver's `position`. Otherwise the result is undefined.
  *
- * The check is needed after the volumes were rolled back unnoticed. Remote storage then has the old history, and the baseline has the new
- * one. If the two diverge only after the pageserver's position, comparing the pageserver's last commit reveals nothing.
+ * Say that the volumes were rolled back unnoticed, and a compute has written a new history on them. The baseline describes the new history,
+ * but remote storage still has the old one. If the two diverge after the pageserver's position, both have the pageserver's last commit, so
+ * that commit cannot tell them apart. The fingerprint can.
  */
 export function fingerprintToMatch(
   baseline: Baseline | undefined,

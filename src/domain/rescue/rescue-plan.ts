@@ -42,8 +42,8 @@ export interface RescueInput extends SourceInput, Pick<PlanInput, 'observation' 
   /** For each sealed member: where the replica that `restore` moved to quarantine ends, if the pod reports that. */
   readonly quarantined?: ReadonlyMap<SafekeeperId, Lsn | undefined> | undefined;
   /**
-   * The members whose pod may have a replica of this timeline in quarantine without reporting it. They are sorted by how recent their disks
-   * seem to be, the most recent last.
+   * The members for which the operator cannot tell whether their quarantine has a replica of this timeline. Either the pod has no `restore`
+   * to report that, or the report was truncated. The member whose disk seems to be the most recent comes last.
    */
   readonly uninspected?: readonly SafekeeperId[] | undefined;
   /**
@@ -146,7 +146,7 @@ export type EarlierPlan = Pick<
   'id' | 'keepLsn' | 'committedLsn' | 'pageserverLsn' | 'lostBranches' | 'foreignTerm'
 >;
 
-/** A plan before its id and its refusal are known. */
+/** A rescue's plan that is still being made. The omitted fields are computed last, from the fields of this draft. */
 export type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;
 
 /** How many bytes of committed WAL are known to be lost, unless a running compute still has them. */
@@ -180,9 +180,10 @@ export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | und
 }
 
 /**
- * Whether a compute has written its term history to the replica since the timeline lost its quorum. The replica's status does not say when
- * the term history was written, so one of two signs is required: a compute is still connected, or the replica has no WAL. A replica without
- * WAL was created by the compute after the loss.
+ * Whether a compute has written its term history to the replica since the timeline lost its quorum. A replica does not report when its term
+ * history was written. So the term history counts as recent only in two cases:
+ * - A compute is still connected.
+ * - The replica has no WAL, which means that the compute has created it after the loss.
  */
 export function showsCompute(status: ReplicaStatus): boolean {
   const { termHistory, term, computes, hasMetCompute } = status;

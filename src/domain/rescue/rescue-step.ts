@@ -67,9 +67,9 @@ function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined
 }
 
 /**
- * In a rescue with seeds, a member that a person has declared gone stops counting as gone once it responds. Its replica can vote in a
- * compute's election, so the rescue has to treat it like any other member's. The change is stored, because the member may get a seed, and
- * then stop responding again.
+ * Takes a member back into a rescue with seeds, if a person has declared the member gone but it responds again. The member's replica can
+ * vote in a compute's election, so the rescue must not ignore it. The change is stored, because the member may get a seed, and then stop
+ * responding again.
  */
 function takeBack({ observation }: RescueInput, rescue: Rescue): RescueStep | undefined {
   if (rescue.way !== 'Pageserver' || !isUnderWay(rescue)) return undefined;
@@ -100,7 +100,10 @@ export function skipUpload(input: RescueInput, begun: Rescue): Rescue {
   return first?.kind === 'SaveState' && first.rescue.phase === 'Probing' ? first.rescue : begun;
 }
 
-/** Whether a person has given up a timeline that cannot be rescued: by `retire` in the annotation, or by creating the advised branch. */
+/**
+ * Whether a person has agreed to retire the timeline. When a timeline cannot be rescued, its status advises going on in a new branch. A
+ * person agrees either by creating that branch, or by writing `retire` in the annotation `safekeeper.dev/rescue`.
+ */
 export function isGivenUp(
   input: RescueInput,
   id: string,
@@ -166,11 +169,11 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
 }
 
 /**
- * Returns the step that puts back the tenant's `checkpoint_timeout`, which the rescue has shortened to make the pageserver upload. Returns
- * undefined if `step`, the step that the rescue would take otherwise, is still part of that upload.
+ * A rescue shortens the tenant's `checkpoint_timeout` to make the pageserver upload. This function returns the step that restores the
+ * setting once the upload is over. `step` is what the rescue would do next otherwise, and shows whether the upload is still going on.
  *
- * Waiting for the pageserver to read WAL from remote storage counts as part of the upload. An operator that restarts in the middle of an
- * upload goes through that wait again.
+ * A wait for the pageserver to read WAL from remote storage does not mean that the upload is over. An operator that restarts in the middle
+ * of an upload repeats that wait.
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =

@@ -195,7 +195,10 @@ export function hasReplayed(rescue: Rescue): boolean {
   return 'isReplayed' in rescue ? rescue.isReplayed : rescue.phase === 'Finalizing';
 }
 
-/** Whether a replica that begins at `lsn` may be a seed of this rescue. False in the phases in which `lsn` is not settled yet. */
+/**
+ * Whether the rescue is in a phase in which it can recognize its seeds (the new, empty replicas). A seed is recognized by beginning at
+ * `rescue.lsn`. While the pageserver is still uploading, or reading from a source replica, that LSN may yet change.
+ */
 export function mayHaveSeeds({ phase }: PageserverRescue): boolean {
   return phase !== 'Uploading' && phase !== 'Feeding' && phase !== 'Finalizing';
 }

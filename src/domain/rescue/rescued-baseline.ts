@@ -35,12 +35,11 @@ function baselineOfSurvivor(
   const status = statusOf(observation, rescue.survivor);
   if (status === undefined) return undefined;
   const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
-  // Estimate the commit position of the survivor (the replica that is copied), and err on the high side. With too low an estimate, replicas
-  // that lack the last commits would count as intact, and get no copy. With too high an estimate, at worst a lagging replica is replaced
-  // needlessly.
+  // Estimate up to which LSN the survivor's WAL is committed. Other replicas are replaced if they end before that LSN, so err on the high
+  // side: replacing a lagging replica needlessly is better than keeping one that lacks commits.
   //
-  // The survivor may have forgotten its latest commit position in a restart, so also use the commits that the operator knows of. That
-  // includes the commits of a replaced history (`replacedEndLsn`), because a survivor on an old disk may have that history.
+  // The survivor's own commit position may be too low after a restart, so also use the commits that the operator knows of. Include those of
+  // a replaced history (`replacedEndLsn`), because a survivor on an old disk may have that history.
   const knownLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, rescue.committedLsn);
   const recordedLsn = minLsn(soundEnd(baseline, status), maxLsn(knownLsn, baseline?.replacedEndLsn ?? INVALID_LSN));
   const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);
@@ -71,8 +70,9 @@ function baselineOfSeeds(input: RescueInput, rescue: PageserverRescueIn<'Done'>)
 }
 
 /**
- * The commits that a compute has made on the seeds, as far as the operator has already stored them in the old baseline. The new baseline
- * has to include these commits, because they would otherwise count as given up.
+ * The commits to carry over from the current baseline to the new one. A compute can commit on the seeds (the new replicas) before the
+ * rescue ends, and the operator stores those commits in the current baseline. If the new baseline lacked them, they would count as given
+ * up.
  */
 function committedOnSeeds({ observation, baseline }: RescueInput, rescue: PageserverRescueIn<'Done'>) {
   if (baseline === undefined || baseline.endLsn <= rescue.lsn) return undefined;

@@ -32,9 +32,9 @@ type Upload = PageserverRescueIn<'Uploading' | 'Finalizing'>;
 /** Within this time, a pageserver with the default `compaction_period` writes out all WAL in its memory that changes data. */
 export const FLUSH_MS_MAX = 25_000;
 /**
- * How long a rescue waits before it tells the pageserver to drop the WAL that is not uploaded, when that WAL changes no data. The drop
- * affects all timelines of the tenant, and some of them may be in a rescue too. The wait gives those rescues time to lower `keepLsn`, the
- * LSN up to which they promise to keep WAL. Otherwise the drop would break their promise.
+ * How long a rescue waits before it makes the pageserver drop WAL records that change no data, which a pageserver never uploads. The drop
+ * affects all timelines of the tenant. Another of them may be in a rescue that has promised to keep such records, and would fail if they
+ * vanished. The wait gives that rescue time to withdraw the promise, by lowering its `keepLsn`.
  */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
 export const REPLAY_STALL_MS = 10_000;
@@ -136,10 +136,10 @@ export const finalize = phase<PageserverRescueIn<'Finalizing'>>((scene) => {
 export const seed = phaseWithSeed<PageserverRescueIn<'Seeding'>>((scene, first) => {
   const { input, rescue, position, present } = scene;
   // If the pageserver's shards have read up to different LSNs, only the compute from before the loss can still send the WAL that the slower
-  // shards lack. So create a single empty replica (a seed), and wait to see whether that compute connects and sends its Postgres system id.
+  // shards lack. To find out whether that compute is running, create a single empty replica (a seed), and wait for a compute to connect.
   //
-  // A newly started compute cannot be mistaken for the old one here. It sends its system id only after `postgres --sync-safekeepers` has
-  // finished, and that command needs a majority of the members.
+  // A newly started compute cannot be mistaken for the old one. A connection counts only once the compute has sent its Postgres system id.
+  // A new compute sends the id only after `postgres --sync-safekeepers`, which cannot finish without a majority of the members.
   if (position.lowestLsn !== position.highestLsn && !hasOldComputeCome(scene)) {
     const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
     return (
@@ -219,9 +219,9 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
 
 function uploadAgain(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas, seed } = scene;
-  // If the pageserver's position has changed, the pageserver normally has to upload again, so the rescue goes back to `Uploading` or
-  // `Finalizing`. But a change is expected while the pageserver reads WAL from remote storage through a temporary replica (a relay). That
-  // can begin as early as in the phase `Probing`, as soon as `restore` has created the relay.
+  // Seeds must begin at a position that the pageserver has uploaded. So if the pageserver has moved, the rescue goes back and makes it
+  // upload again. The exception is a pageserver that is reading WAL from remote storage through a temporary replica (a relay), and so is
+  // expected to move. That can already happen in the phase `Probing`, once `restore` has created the relay.
   const isRelayed =
     isProbedByRestore(rescue) &&
     position.lowestLsn >= rescue.lsn &&
@@ -315,8 +315,8 @@ function forceUpload(scene: Scene<Upload>): RescueStep {
 }
 
 /**
- * Whether the pageserver, after dropping the WAL that it has not uploaded, would get that WAL from a replica again. A relay does not count,
- * because the rescue replaces it before the drop.
+ * Whether it would be useless to make the pageserver drop the WAL that it has not uploaded, because a replica would send that WAL again. A
+ * relay does not count, because the rescue replaces it before the drop.
  */
 function wouldSendAgain({ replicas, position: { uploadedLsn } }: Scene): boolean {
   return replicas.some(
@@ -337,8 +337,8 @@ function hasReplayEnded(
   const readForMs = input.nowMs - (input.memory.positions.get(relay.id)?.readSinceMs ?? input.nowMs);
   const hasStopped =
     leftBytes < SEGMENT_BYTES &&
-    // Keep waiting if another shard has read more of the WAL in remote storage than the slowest shard. The slowest shard's next record must
-    // then be complete, so that shard is merely slow. This does not apply if the other shard is past the end of the WAL in remote storage.
+    // The slowest shard may have stopped at an incomplete last record, or it may merely be slow. If another shard has read further in the
+    // same WAL, the record is complete, so keep waiting. A shard that is past the end of the WAL in remote storage proves nothing.
     (lowestLsn === highestLsn || highestLsn > rescue.remoteLsn) &&
     // A position that stands still does not prove that the pageserver has read all that it can. The pageserver may not have connected to
     // the relay (the replica that serves the WAL from remote storage) yet, or only a moment ago. So check that it has had time to read.

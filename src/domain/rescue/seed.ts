@@ -28,8 +28,9 @@ export interface Seed {
    */
   readonly lastCommitUs?: bigint | undefined;
   /**
-   * The term of the last compute that wrote WAL, as far as that is known. The rescue makes it the last entry of the seed's term history.
-   * When it creates the seed, it sets the seed's current term no higher than this value, because a safekeeper votes only for higher terms.
+   * The term of the last compute that wrote WAL, as far as that is known. The rescue makes it the last entry of the seed's term history. A
+   * new seed's current term is never higher, or the seed could refuse that compute its vote: a safekeeper votes only for terms above its
+   * own.
    */
   readonly term: Term;
   /** The term of a compute that has started on outdated replicas, and written another history there. */
@@ -97,8 +98,8 @@ export function objectionToSeed(
   history: History | undefined,
 ): { readonly isFinal: boolean; readonly message: string } | undefined {
   const statuses = new Map([[own.id, own.status]]);
-  // In a timeline without membership generations, treat a peer's response "deleted" as "not found". The rescue itself causes that response:
-  // it excludes every member that has neither a replica nor a seal, and an excluded member responds "deleted".
+  // A peer may respond "deleted" only because the rescue has excluded it. In a timeline without membership generations, the rescue excludes
+  // every member that has neither a replica nor a seal. So in such a timeline, treat "deleted" as "not found".
   for (const { id, answer } of (seed.membership.generation === 0 ? withoutTraces(peers) : peers).values()) {
     if (id === own.id || seed.gone.includes(id)) continue;
     if (answer.kind !== 'Status' && answer.kind !== 'NotFound')

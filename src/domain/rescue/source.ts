@@ -68,19 +68,19 @@ export function chooseSource(input: SourceInput, foreignTerm: Term | undefined, 
   if (pageserver.kind !== 'Position') return copy;
   const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
   const fed = { ...none, source: best.id, lsn: endLsn };
-  // If remote storage has more WAL than the replica `best`, prefer remote storage, because the replica may end in WAL that a later term has
-  // replaced. But if `best` has unread WAL that blocks the search of remote storage, let the pageserver read `best` first.
+  // Remote storage may have more WAL than the best remaining replica. The pageserver should then read from remote storage alone, because
+  // the replica may end in WAL that a later term has replaced. But the search of remote storage needs a seed, which must not cut off WAL
+  // that the pageserver has yet to read. If the replica has such WAL, the pageserver may have to read the replica first after all.
   if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign)
     return hasToBeReadFirst(input, best, { lsn: lowestLsn, foreignTerm }) ? fed : none;
   if (staysHollow(input, best, foreignTerm)) return { ...fed, ...damagedSource(input, foreignTerm) };
-  // If a branch begins after the end of the replica `best`, prefer empty replicas (seeds) to copies of `best`. The compute from before the
-  // loss may still send the WAL up to the branch point, which saves the branch. But only on seeds can the rescue verify that the WAL comes
-  // from that compute, and not from a newly started one. Once another compute has overwritten known WAL (`replacedBytes`), the rescue no
-  // longer tries to save the branch this way.
+  // A branch is lost if it begins after the end of the best remaining replica, unless the compute from before the loss sends the missing
+  // WAL. So in that case, prefer empty replicas (seeds) to copies. Only on seeds can the rescue verify that the WAL comes from that
+  // compute, and not from a newly started one. This is not tried if another compute has already overwritten known WAL (`replacedBytes`).
   const mayRegainBranch = (baseline?.replacedBytes ?? 0n) === 0n && branchesBeyond(pageserver, endLsn).length > 0;
-  // If a damaged replica has more WAL than `best`, copy `best` rather than create empty replicas (seeds). A plan with seeds would be
-  // refused, because they would cut off the damaged replica's WAL. The database could then go on only in a new branch at the pageserver's
-  // position, and would lose even the later commits that `best` has.
+  // A damaged replica may have more WAL than the best undamaged one (`best`). A plan with empty replicas (seeds) would then be refused,
+  // because seeds would cut off that WAL. The only way out would be a new branch at the pageserver's position, which loses the later
+  // commits in `best` too. So prefer copying `best`.
   const cutsOffWal = input.replicas.some(
     ({ state, status }) =>
       state === 'Damaged' && status !== undefined && isBeyond(status, { lsn: endLsn, foreignTerm }, baseline),
@@ -133,9 +133,11 @@ function hasOldMembers({ movedTo, membership }: SourceInput, replica: ReplicaSta
 }
 
 /**
- * Whether the replica would stay hollow even after a rescue chose it, so that it could not be copied. A replica is hollow if a member's
- * `peer_horizon_lsn` lies after its end, because all members once had the WAL up to that LSN. After a rescue, the operator normally ignores
- * such an old value (`withoutOldHorizons`). But the value still counts if the WAL of a damaged replica reaches it.
+ * Whether the replica would still count as hollow if a rescue chose it, and so could not be copied.
+ *
+ * Say that the replica ends at 0/300, and a member's `peer_horizon_lsn` shows that all members once had the WAL up to 0/400. That makes the
+ * replica hollow. After a rescue, the operator normally ignores such a value as outdated (`withoutOldHorizons`). But it does not ignore the
+ * value if a damaged replica still has the WAL up to 0/400.
  */
 function staysHollow({ replicas, baseline }: SourceInput, { flushLsn }: ReplicaStatus, foreignTerm: Term | undefined) {
   const horizons = replicas.flatMap(({ status }) => status?.peerHorizonLsn ?? []).filter((lsn) => lsn > flushLsn);
@@ -213,11 +215,11 @@ function hasToBeReadFirst(
  */
 function bestReplica(input: SourceInput, candidates: readonly Replica[], foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
-  // Skip a replica if its WAL is not proven to continue the pageserver's history, or if the pageserver may have joined that WAL to another
-  // history. Choosing such a replica for copying would make it count as intact, without anybody's consent.
-  //
-  // A possible join is tolerated if the baseline already notes lost commits (`replacedBytes`). The replica then counts as intact only after
-  // a person has read the plan's warning and agreed.
+  // Skip a replica that may have another history than the pageserver. Choosing it for copying would make it count as intact, without
+  // anybody's consent. There are two reasons for doubt:
+  // - The replica's WAL is not yet proven to continue the pageserver's WAL.
+  // - The pageserver may have appended the replica's WAL to WAL of another history (a join). This doubt is ignored if the baseline already
+  //   notes lost commits (`replacedBytes`), because a person then has to read the plan's warning and agree.
   const isDoubted = (replica: Replica) =>
     awaitsPageserver(replica, recorded, ingested) ||
     (mayHideJoin(replica, ingested) && baseline?.replacedBytes === undefined);
@@ -258,9 +260,9 @@ function mayHideMore(input: SourceInput, replica: ReplicaStatus, committedLsn: L
 }
 
 /**
- * Whether the lost replicas may have had more WAL than this one, without the operator noticing. Say that this replica ends at 0/300, and
- * the lost ones reached 0/400. Normally the pageserver reveals that, because it has read up to 0/400. But a pageserver that has restarted
- * since its last commit may have gone back to 0/300.
+ * Whether this replica may have been behind the lost replicas, without the operator noticing. Normally the pageserver reveals that, because
+ * it has read past this replica's end. But a restart takes the pageserver back to its last upload. So the result can be true only if the
+ * pageserver has restarted since the last commit that it has.
  */
 function mayLagUnseen({ lastCommit, baseline }: SourceInput, { compute, flushLsn }: ReplicaStatus): boolean {
   if (lastCommit === undefined || compute === 'Streaming') return false;

@@ -27,9 +27,9 @@ export type RescueStep =
   /** Tells a replica that its WAL is committed up to `lsn`. The pageserver reads only committed WAL. */
   | { readonly kind: 'SetCommit'; readonly id: SafekeeperId; readonly lsn: Lsn }
   /**
-   * Finds out whether a compute still connects to the new replicas (seeds) on the members `ids`. If none does, the rescue goes on with the
-   * state `ifSilent`, in which it writes the WAL record that Postgres needs to start. That record would make a running compute panic, so if
-   * one connects, the rescue refuses with `NoPreviousRecord`.
+   * Makes sure that no compute is running, before the rescue writes the WAL record that Postgres needs to start. That record would make a
+   * running compute panic. The step watches the new replicas (seeds) on the members `ids`. If a compute connects, the rescue refuses with
+   * `NoPreviousRecord`. Otherwise `ifSilent` becomes the rescue's next state.
    */
   | { readonly kind: 'ListenForCompute'; readonly ids: readonly SafekeeperId[]; readonly ifSilent: Rescue }
   /** Writes a WAL record that changes no data at `lsn`, and marks it as committed, as a compute elected in `term` would. */
@@ -81,9 +81,10 @@ export type RescueStep =
   /** A person has to restart the safekeeper, which then forgets its tombstone. */
   | { readonly kind: 'Reopen'; readonly id: SafekeeperId }
   /**
-   * Deletes the replica and leaves a tombstone, which keeps computes from creating the replica again. If the member reports no replica,
-   * `seed` is created there first, as a test: the creation fails if the timeline's directory exists. So this step never deletes a replica
-   * that the safekeeper has merely failed to load.
+   * Deletes the replica and leaves a tombstone, which keeps computes from creating the replica again.
+   *
+   * A member that reports no replica may still have one that it has failed to load. Such a replica must not be deleted. So on a member that
+   * reports none, the step first creates `seed` as a test, which fails if the timeline's directory exists.
    */
   | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }

@@ -133,13 +133,13 @@ function awaitWal(input: RescueInput, rescue: Resuming, elected: readonly Presen
 }
 
 /**
- * Guesses from the timing of its election whether a compute is the one from before the loss. A newly started compute is elected without
- * help. The old compute is elected only after the rescue has made its walproposer restart. So the result is true if the election came only
- * after one of the two steps that can cause that restart:
+ * Guesses whether the elected compute is the one from before the loss, rather than a newly started one. A new compute is elected without
+ * help, but the old one only after the rescue has made its walproposer restart. So the guess is "old" if the election followed a step that
+ * causes such a restart:
  * - raising the replicas' term (a fence), or
  * - creating a replica with a temporary membership generation.
  *
- * The timing is no proof, because a newly started compute can be slow.
+ * This is no proof, because a new compute may just have been slow.
  */
 function isElectedLate({ managed }: RescueInput, rescue: Resuming, elected: readonly Present[]): boolean {
   const mayHaveBorrowed = managed.length === 0 && elected.every(({ status }) => status?.membership.generation === 0);
@@ -232,13 +232,14 @@ export function areSeedsMajority(input: RescueInput, rescue: PageserverRescue): 
 }
 
 /**
- * Whether the operator has seen a compute commit on the seeds, and no member that responds has all of those commits. Nobody has agreed to
- * give them up.
+ * Whether commits were lost a second time, during the rescue: a compute has committed on the seeds (the new replicas), but no member that
+ * responds has all of those commits. The decision for this rescue does not cover that loss.
  */
 function hasLostNewCommits({ baseline, observation }: RescueInput, rescue: Resuming): boolean {
   if (baseline?.startLsn !== rescue.lsn || baseline.endLsn <= rescue.lsn) return false;
-  // Check that the baseline has changed since the rescue began. An unchanged baseline describes the history from before the loss, which may
-  // happen to begin at the same LSN as the seeds (the new replicas). Its commits were then not made on the seeds.
+  // The baseline begins at the same LSN as the seeds (the new replicas), and has commits after that LSN. Those need not be commits on the
+  // seeds, because the history from before the loss may happen to begin at that LSN too. So also check that the baseline has changed since
+  // the rescue began.
   const isNew = baseline.endLsn > rescue.committedLsn || baseline.fingerprint?.digest !== rescue.lastCommits?.digest;
   return isNew && !answersOf(observation).some(({ status }) => relate(baseline, status).kind === 'Extension');
 }
@@ -280,21 +281,20 @@ export function learnWriter(input: RescueInput, rescue: PageserverRescue): Write
     found === undefined ? rescue.compute : [refusedTerm, unseenTerm].includes(found) ? 'Foreign' : 'Found';
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
-  // Work out the term in which the running compute wrote its WAL. Normally that is the highest term that is known to have written WAL
-  // (`guess`). But if the compute has left its term history on no replica, fall back on the term in which it now asks for votes (`found`).
-  // That term is less reliable, because a walproposer that has restarted asks for votes in a new term, in which it has written nothing.
+  // Choose the term to enter in the seeds' term history: the one in which the running compute wrote its WAL. Normally that is the highest
+  // term that is known to have written WAL (`guess`). If no replica has the compute's term history, use the term in which the compute now
+  // asks for votes (`found`). That is only a fallback, because a restarted walproposer asks in a new term, in which it has written nothing.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news: Writer = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
 }
 
 /**
- * Detects a running compute that outdated replicas may have elected without the operator noticing, and returns its term. There are two
- * conditions: outdated replicas were able to hold an election, and the compute's term (`found`) is higher than any that the operator knows
- * of (`lastSeen`).
+ * Returns the term of a running compute (`found`) if outdated replicas may have elected that compute without the operator noticing. That is
+ * suspected if such replicas were able to hold an election, and the term is higher than any that the operator knows of (`lastSeen`).
  *
- * The rescue then assumes that the compute has another history. It cannot let the compute send its WAL for a check, because the pageserver
- * would read that WAL at once.
+ * The rescue treats such a compute as having another history, without checking. For a check, the compute would have to send its WAL to the
+ * seeds, and the pageserver would read that WAL at once.
  */
 function unseenTermOf({ hadOutdatedVoters }: RescueInput, found: Term | undefined, lastSeen: Term) {
   return hadOutdatedVoters === true && found !== undefined && found > lastSeen ? found : undefined;
@@ -327,9 +327,11 @@ function mayBeElecting(input: RescueInput, rescue: PageserverRescue): boolean {
 }
 
 /**
- * Returns the step that makes the seed's term history end with `term`, the term in which the compute from before the loss wrote. Undefined
- * if the term history already ends with that term. If a majority of the members has replicas, a compute may be getting elected right now.
- * The rescue then waits first, so that it does not overwrite the term history from that election.
+ * Returns the step that enters `term` as the last term in a seed's term history; undefined if that is already done. `term` is the term in
+ * which the compute from before the loss wrote.
+ *
+ * Once a majority of the members has replicas, a compute can be elected at any moment, and the step would overwrite the term history from
+ * that election. So in that case the rescue first waits a few seconds.
  */
 export function nameWriter(
   input: RescueInput,

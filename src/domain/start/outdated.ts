@@ -22,24 +22,24 @@ export function whyOutdated(
   { baseline, replicas }: Positions,
   members: readonly SafekeeperId[] | undefined,
 ): string | undefined {
-  // If the replica's WAL begins later than the stored history (`baseline`), it is the stored history that is out of date, so ignore it. A
-  // rescue or a compute has created the timeline again since the operator last informed this pod, and the pageserver reads the new history.
+  // The pod's copy of the baseline can be out of date: a rescue or a compute may have created the timeline again since the operator last
+  // informed this pod. The replica then begins at a later LSN than the baseline. Accept such a replica, because the pageserver reads its
+  // history.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const commitLsn = committedOn(replicas.get(id), baseline) ?? INVALID_LSN;
-  // Do not report a replica whose commits conflict with the stored history (`baseline`), provided that the stored history prevails by
-  // Neon's rules. The replica's vote then does no more harm than that of a lagging replica. And the replica has to stay in place, so that
-  // the operator sees the conflict.
+  // The replica may have commits that conflict with the baseline, but that would lose against the baseline's WAL in an election. Leave such
+  // a replica in place, so that the operator can see the conflict. Its vote does no more harm than that of a lagging replica.
   if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
-  // During a rescue, even a replica that merely lags must not vote. Too few members have the history that the rescue keeps, so two lagging
-  // replicas could elect a compute that lacks part of that history.
+  // Normally a replica that merely lags may vote. That is unsafe while a rescue keeps one of two conflicting histories, because too few
+  // members have the kept history. Two lagging replicas could then elect a compute that lacks part of it, so they count as outdated.
   const isBeingRescued = baseline.replacedBytes !== undefined && baseline.decidedLsn !== undefined;
   if (isBeingRescued && relate(baseline, own).kind === 'Prefix')
     return 'it lacks some of the WAL that a rescue has chosen to keep';
-  // The replica has lost commits if it ends before `commitLsn`, the commit position that the operator has stored for this member. That
-  // position can lie after the baseline's end, for example if a rescue has created the replica at a later LSN.
+  // `commitLsn` is how far this member had committed WAL when the operator last read it. A replica that ends earlier has lost commits. This
+  // matters even after the baseline's end, for example if a rescue has created the replica at a later LSN.
   //
-  // If a new history has replaced the old one, `commitLsn` may still refer to the old history. So accept a replica that has all of the new
-  // history. A replica with only a part of it may have been rolled back, and gets no such exception.
+  // There is one exception. If a new history has replaced the old one, `commitLsn` may be a position in the old history. So accept a
+  // replica that has all of the new history. A part of it is not enough, because the replica may have been rolled back.
   const hasNewHistory =
     baseline.replacedBytes !== undefined && baseline.conflict === undefined && own.flushLsn >= baseline.endLsn;
   const hasLost = own.flushLsn < commitLsn && !hasNewHistory;
@@ -61,8 +61,8 @@ export function whyOutdated(
 export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
   if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;
   if (own.flushLsn <= maxLsn(seed?.lsn ?? INVALID_LSN, seed?.relayUntilLsn ?? INVALID_LSN)) return false;
-  // If a compute was elected on the empty replicas that the rescue has created, a new history has begun, even if that compute has written
-  // nothing yet. The sealed replica then no longer counts as the best one.
+  // The rescue may already have given other members new, empty replicas (seeds). Once a compute is elected on them, a new history has
+  // begun, even before the compute writes anything. It is then too late to use the sealed replica.
   if (seed !== undefined && answersOf(peers).some(({ status }) => !hasWal(status) && hasGoneOn(status, seed)))
     return false;
   const whole = historyOf({ ...own, commitLsn: own.flushLsn });

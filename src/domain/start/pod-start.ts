@@ -35,8 +35,8 @@ export type PodStartPlan =
   { readonly kind: 'Restore' } | { readonly kind: 'RestoreAlone' | 'Start' | 'Wait'; readonly why: string };
 
 /**
- * How long a pod of a new SafekeeperCluster waits for its peers. The peers may be starting on disks that have
- * timelines, and need this long to respond.
+ * How long a pod with an empty disk waits for its peers, before it assumes that a new SafekeeperCluster has no timelines yet. The peers may
+ * have timelines from before the SafekeeperCluster was created, and need this long to start and respond.
  */
 const NEW_CLUSTER_GRACE_MS = 5_000;
 /**
@@ -88,8 +88,8 @@ export function isForeign(roster: RosterAddress, own: RosterAddress): boolean {
 }
 
 /**
- * Whether the pod's address has changed since the roster was written. After a reboot, the peers' addresses in the
- * roster may belong to other pods, even to safekeepers of another cluster.
+ * Whether the pod has got a new IP address since the operator wrote its roster, as happens after a reboot. The peers may then have new
+ * addresses too. Their addresses in the roster may now belong to other pods, even to safekeepers of another cluster.
  */
 export function isOutdated(roster: RosterAddress, podIp: string | undefined): boolean {
   return differ(roster.podIp, podIp);

@@ -44,9 +44,8 @@ export function wouldFailAgain(failure: Pick<RestoreFailure, 'reason' | 'wasSeal
 }
 
 /**
- * Whether `restore` may have failed for every timeline in `names` (each given as `tenant/timeline`). A failure lists only the first few
- * failed timelines, and counts the rest. So the result is true unless more of `names` are missing from the list than the failure has left
- * out.
+ * Whether this failure may apply to all timelines in `names` (each given as `tenant/timeline`). A failure lists only the first few of its
+ * timelines, and merely counts the rest. A timeline that is not listed is assumed to be one of the rest, as far as the count allows.
  */
 export function covers({ count, timelines }: RestoreFailure, names: readonly string[]): boolean {
   const unnamed = names.filter((name) => !timelines.some((id) => name.endsWith(`/${id}`)));

@@ -42,16 +42,16 @@ export function mustSeal(
   if (own === 'Unjudged') return false;
   if (own === 'Unfit') return true;
   if (own === 'Doubted') {
-    // Seal this replica only if a good copy will soon replace it. It still has its votes and its last WAL, so letting it vote cannot lose a
-    // commit. And a good copy may not exist: all members may have the same damage, or somebody may have asked to repair all of them at
-    // once.
+    // This replica has damage in its older WAL, or somebody has asked to replace it. It still has its votes and its last WAL, so it can
+    // safely go on voting. Seal it only if a good copy will soon replace it. There may be no good copy: all members may have the same
+    // damage, or somebody may have asked to repair all of them at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
-    // Do not seal the replica while it is unknown whether a good copy can replace it. That is unknown in two cases:
-    // - `spec.recovery.fencing` delays the copy until no compute is connected (`WaitingForCompute`). That can take hours, and the other
-    //   members' WAL files are checked only afterwards.
-    // - All members respond, but `restore` has waited in vain for the storage controller, or for the check of the members' WAL files
-    //   (`isUnchecked`).
+    // The other members may look intact only because their WAL files have not been checked yet. Do not seal the replica then, because there
+    // may be no good copy. That happens in two cases:
+    // - `spec.recovery.fencing` delays the copy, and with it the check, until no compute is connected (`WaitingForCompute`). That can take
+    //   hours.
+    // - All members respond, but `restore` has waited in vain for the check, or for the storage controller (`isUnchecked`).
     const isUnchecked = refusal === 'WaitingForWitnesses' && !others.includes('Unreachable');
     return isManaged && canBeReplaced && !isUnchecked && refusal !== 'WalDamaged' && refusal !== 'WaitingForCompute';
   }
@@ -59,13 +59,13 @@ export function mustSeal(
   // timeline again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
-  // With membership generations, seal a missing timeline only if other members may have lost it too. Without a seal, a compute can create
-  // an empty replica here. One such replica is harmless, because it lacks the membership configuration, but two can elect a compute.
-  // - After a single loss, do not seal. The operator can pull a missing replica, but has to restart the pod to replace a sealed one.
-  // - After a lost quorum, always seal. Two members may lack the timeline, and they get no copy until a person decides.
+  // The timeline is missing here, and has membership generations. Without a seal, a compute can create an empty replica of it. One such
+  // replica is harmless, because it lacks the membership configuration, but two can elect a compute. So seal the timeline only if another
+  // member may have lost it too, as after a lost quorum. Otherwise a seal just costs a restart: the operator can pull a missing replica
+  // into a running safekeeper, but cannot replace a sealed one that way.
   if (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') return true;
-  // With generations, every replica stores the list of members. So `MembersUnknown` means that no peer has reported a replica, and all
-  // replicas may be lost.
+  // Also seal the timeline if its members are unknown, because all its replicas may then be lost. With membership generations, any
+  // remaining replica would have reported the list of members.
   if (refusal === 'MembersUnknown') return true;
   return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
@@ -83,9 +83,9 @@ export function isWorthWaiting(
   // Do not wait for a missing timeline with generations: the operator can pull it while the safekeeper runs.
   if (own === 'Missing' && hasGeneration === true) return false;
   const isLost = (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') && !others.includes('Unreachable');
-  // If the quorum is lost, do not wait in these two cases:
-  // - An operator tracks the timeline. A rescue by that operator needs running safekeepers.
-  // - The other members have kept their disks, but lack the timeline. The timeline was then most likely deleted.
+  // If the quorum is lost, `restore` cannot copy the timeline. Stop trying, and let the safekeeper start, in two cases:
+  // - An operator tracks the timeline. The operator can rescue it, but needs running safekeepers for that.
+  // - The other members still have other timelines, so they have not lost their disks. This timeline was then most likely deleted.
   return !(isLost && (isWatched || holderCount >= Math.max(1, others.length)));
 }
 
