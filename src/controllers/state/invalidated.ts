@@ -14,9 +14,10 @@ export interface Invalidated {
 }
 
 /**
- * Finds the timelines that must be read again, by comparing each timeline's last reconcile with the scan `now`. `records` must already
- * contain every timeline that this scan lists. In the result, `unread` has the timelines that show no sign of a loss, but are on a
- * safekeeper that has changed, for example by restarting.
+ * Finds the timelines that must be read again because the scan `now` shows a change since their last reconcile. `records` must already
+ * contain every timeline in that scan.
+ *
+ * The result's `unread` lists timelines that seem to have lost no replica, but whose safekeeper has changed, for example by restarting.
  */
 export function findInvalidated(
   records: ReadonlyMap<string, TimelineRecord>,
@@ -26,8 +27,8 @@ export function findInvalidated(
   const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
   const isSame = ({ id, state, timelines }: SafekeeperView) =>
     before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
-  // Avoid repeating the previous scan's comparisons. If every safekeeper lists the same timelines as in that scan, compare only the
-  // timelines that were reconciled since that scan began.
+  // If no safekeeper's list has changed since the previous scan, most comparisons would only repeat that scan's. In that case, compare only
+  // the timelines that were reconciled since the previous scan began.
   const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
   const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
   const contradicted = new Set(newlyListed(records, reachable, isOlder));

@@ -40,18 +40,19 @@ export class LedgerGap {
   }
 
   /**
-   * Whether the ledger was up to date after all. That is proved if one of its entries is at least as recent as the count of timelines in
-   * the cluster's status. Timelines that the count does not include may then simply be new, rather than deleted.
+   * The operator assumes a gap unless the cluster's status says that the ledger was kept up to date. This getter tells whether that
+   * assumption was wrong. It was wrong if a ledger entry is at least as recent as the status's count of timelines. Any timelines beyond
+   * that count may then simply be new, so they must not be taken for deleted.
    */
   get isDisproved(): boolean {
     return this.lastReadAtMs >= this.countedAtMs;
   }
 
   /**
-   * Holds back an entry of an outdated ledger if its timeline may have been deleted since. Returns true in that case, and the caller must
-   * not add the timeline to the `TimelineTable` yet. Call it for every entry.
+   * Call it for every entry of an outdated ledger. If the entry's timeline may have been deleted since, the entry is kept in `unconfirmed`
+   * and the result is true. The caller must then not add the timeline to the `TimelineTable` yet.
    *
-   * Pass true for `isNamed` if the cluster's status or a SafekeeperTimeline mentions the timeline, which shows that the timeline exists.
+   * `isNamed` says that the cluster's status or a SafekeeperTimeline mentions the timeline, which proves that it exists.
    */
   withhold(key: string, entry: LedgerEntry, isNamed: boolean): boolean {
     if (this.isDisproved) return false;
@@ -65,6 +66,6 @@ export class LedgerGap {
 
 /** Whether the operator that wrote this status kept the ledger up to date. */
 export function wasLedgerKept({ records, protection }: SafekeeperClusterStatus): boolean {
-  // Release 0.3.0 had no field `keepsLedger`. In a protected cluster, that release showed an up-to-date ledger by setting `areAllStored`.
+  // A status written by release 0.3.0 has no `keepsLedger`. There, `areAllStored` says the same, but only in a protected cluster.
   return records?.keepsLedger === true || protection?.timelines?.areAllStored === true;
 }

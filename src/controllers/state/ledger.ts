@@ -56,8 +56,9 @@ export class Ledger {
   /** A digest of this cluster's data in each of the ledger's ConfigMaps, as it was last read or written. */
   private readonly digests = new Map<number, string>();
   /**
-   * Counters that tell `compact` when to move entries from the ledger's ConfigMap for recent changes to a long-term ConfigMap. There is one
-   * counter for each long-term ConfigMap. It grows by one whenever a save rewrites an unchanged entry that could be moved there.
+   * For each long-term ConfigMap, the work that was wasted by not moving entries there yet. Every save rewrites all entries in the
+   * ConfigMap for recent changes, even the unchanged ones. Each such needless rewrite of an entry counts as one. `compact` moves the
+   * entries when the count gets high.
    */
   private readonly repeats = new Map<number, number>();
   /** The timelines whose changes the last save has stored. */
@@ -164,8 +165,8 @@ export class Ledger {
   }
 
   private async fold(shard: number, all: ReadonlyMap<number, string[]>, signal: AbortSignal): Promise<void> {
-    // Reset the counter that triggers a write of this ConfigMap before writing, not afterwards. Otherwise a write that keeps failing would
-    // be retried after every save.
+    // Reset the count that made this write due before trying the write. Otherwise a write that keeps failing would stay due, and be retried
+    // after every save.
     this.repeats.delete(shard);
     await this.write(shard, all.get(shard) ?? [], [], signal);
     for (const key of this.journal) if (shardOf(key) === shard) this.journal.delete(key);

@@ -24,9 +24,9 @@ export interface Loss {
    */
   readonly unloadableUntilMs?: number | undefined;
   /**
-   * Set if the replica is probably sealed, although its pod reports no seal. The operator concludes that when a rescue cannot create the
-   * replica because the timeline's directory already exists. Only `restore` reports seals, so a pod that has started without `restore`
-   * never reports one.
+   * Set if the replica is probably sealed, although its pod reports no seal. Only `restore` reports seals, so a seal goes unreported if the
+   * pod has since started without `restore`. The operator suspects such a seal when a rescue finds that the timeline's directory already
+   * exists, and so cannot create the replica.
    */
   readonly hasUnreportedSeal?: true;
 }
@@ -81,8 +81,8 @@ export function withCorrectedDate(loss: Loss, clock: Now): Loss {
 }
 
 /**
- * Converts a lost replica to the form in which the status stores it. An entry without `lostSince` means that the timeline's directory
- * exists on the safekeeper's disk, but cannot be loaded.
+ * Converts a lost replica to the form in which the status stores it. If the replica's files are on the disk but the safekeeper cannot load
+ * them, the entry records that by omitting `lostSince`.
  */
 export function lossEntry(
   id: SafekeeperId,

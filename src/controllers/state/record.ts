@@ -172,9 +172,10 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Loads the timeline's ledger entry when the operator starts. Some facts may already have been loaded from a Kubernetes status:
-   * - Members from the status are kept, because a change reaches the status sooner than the ledger.
-   * - WAL positions from the status are merged with the ledger's, because those in the status may be an hour old.
+   * Loads the timeline's ledger entry when the operator starts. The status of the SafekeeperTimeline or of the cluster may already have
+   * provided some of the same facts:
+   * - For the members, the status wins, because it is written sooner than the ledger.
+   * - For the WAL positions, the newer copy wins, because the positions in a status may be an hour old.
    */
   inherit({ memberFacts, packed }: LedgerEntry): void {
     if (this.currentMemberFacts === NO_MEMBER_FACTS) this.currentMemberFacts = shared(memberFacts);
@@ -227,8 +228,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /**
-   * Accepts the timeline's current state. A person asks for that by deleting the timeline's SafekeeperTimeline. If a majority of the
-   * members still has a replica, the operator forgets any report that the timeline was deleted. It does not forget who the members are.
+   * Called when a person deletes the SafekeeperTimeline, which means "accept the timeline as it is". If a majority of the members still has
+   * a replica, any report that the timeline was deleted is forgotten. The list of members is kept.
    */
   accept(): void {
     const verdict = this.lastVerdict;

@@ -36,8 +36,8 @@ export class RepairOutlooks {
   }
 
   /**
-   * Detects that two timelines block the repair of this safekeeper: one needs the pod to be restarted, and the other cannot do without the
-   * safekeeper during the restart. It is a deadlock because the second timeline cannot be healed first. Undefined if there is no deadlock.
+   * Detects a deadlock between two timelines. One needs this safekeeper's pod restarted for a repair. The other cannot spare the safekeeper
+   * during a restart, and cannot be healed first either. Undefined if there is no deadlock.
    */
   deadlockOf(id: SafekeeperId): Deadlock | undefined {
     return isHeld(this.of(id)) ? { refusalOfAll: this.refusalOfAll } : undefined;

@@ -36,8 +36,8 @@ export function countReplacements(
   const records = [...table.values()].filter(({ verdict }) => verdict?.isObsolete !== true);
   return [...moves].map(([id, by]) => {
     const view = table.inventory.views.get(id);
-    // Do not count a timeline as moved while the old safekeeper still lists it. If a replica stayed on the old safekeeper, the storage
-    // controller would delete the replica later, and that deletion would also remove WAL from remote storage.
+    // A timeline counts as moved only once the old safekeeper no longer lists it. A leftover replica there is dangerous: when the storage
+    // controller deletes it later, the timeline's WAL is removed from remote storage too.
     const hasLeft = ({ memberFacts, name }: TimelineRecord) =>
       memberFacts.hasMoved && !(view?.state.kind === 'Reachable' && view.timelines?.has(name.key) === true);
     const moving = records.filter(({ memberFacts }) => memberFacts.replaced.includes(id));

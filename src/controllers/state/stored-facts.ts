@@ -62,8 +62,8 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
 /**
  * The value of `status.internal.isConfigured`, which tells a restarted operator that the timeline has a membership configuration.
  *
- * The flag is needed only until `status.baseline` has a membership generation, which it gets once the operator has seen the timeline on all
- * its members. The generations in `status.replicas` are not enough, because a lost replica has none.
+ * Usually the generation in `status.baseline` shows that, and the flag is omitted. But the baseline gets a generation only after the
+ * operator has seen the timeline on all its members. `status.replicas` is no substitute, because a lost replica has no generation.
  */
 export function configuredEntry({ memberFacts, positions: { baseline } }: Facts): true | undefined {
   return (memberFacts.isConfigured && (baseline?.generation ?? INVALID_GENERATION) === INVALID_GENERATION) || undefined;
@@ -127,8 +127,8 @@ function parsePosition(entry: ReplicaEntry): KnownPosition {
 }
 
 /**
- * If only the WAL has grown, a timeline's status is not written again until the WAL positions in it are this old. A large cluster waits
- * longer. The ledger has more recent positions.
+ * How old the WAL positions in a timeline's status may get. Ordinary growth of the WAL causes a status write only after this time, or even
+ * later in a large cluster. The ledger has more recent positions.
  */
 export const POSITIONS_AGE_MS_MAX = 60 * 60_000;
 
@@ -148,8 +148,8 @@ export function withWarnings(facts: Facts, { memberFacts: other, positions }: Fa
       damaged: both('damaged'),
       hadOutdatedVoters: stored.hadOutdatedVoters || other.hadOutdatedVoters,
     },
-    // A hollow replica has lost WAL, and the operator must remember how far that WAL once reached. So if the cluster's status lists a
-    // hollow replica, take the WAL positions from that status alone, instead of merging them.
+    // If the cluster's status lists a hollow replica, prefer the WAL positions in that status. They show how far the replica's WAL once
+    // reached, which the operator must not forget.
     positions:
       other.hollow.length > 0 && positions.replicas.size > 0 ? positions : mergePositions(facts.positions, positions),
     losses: facts.losses,

@@ -28,8 +28,8 @@ import { parseBaseline } from './stored-facts.ts';
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
 /**
- * The maximum number of ordinary timelines that the cluster's status stores. Ordinary means that a restarted operator could work out the
- * members by itself, as for a healthy timeline in a cluster of only three safekeepers.
+ * For some timelines, a restarted operator could work out the members without any stored facts. An example is a healthy timeline in a
+ * cluster of only three safekeepers. The cluster's status stores at most this many such timelines.
  */
 const DERIVABLE_COUNT_MAX = 1_000;
 
@@ -59,8 +59,7 @@ export class StoredRecords {
       for (let at = 0; at < group.timelines.length; at += NAME_HASH_LENGTH)
         this.unclaimed.set(group.timelines.slice(at, at + NAME_HASH_LENGTH), facts);
     }
-    // Also read `baselines`, the only field that earlier releases stored. That list may name timelines that were
-    // deleted long ago.
+    // Earlier releases stored only `baselines`, so read that field too. It may name timelines that were deleted long ago.
     for (const [key = '', startLsn = '', commitLsn = ''] of baselines.map((entry) => entry.split(' '))) {
       this.positions.set(key, { ...NO_POSITIONS, baseline: parseBaseline({ startLsn, commitLsn }, []) });
     }

@@ -40,7 +40,8 @@ export class TimelineTable {
   private unsaved = new Set<string>();
   private problem: string | undefined;
   /**
-   * Set if the previous operator process did not keep the ledger up to date. Cleared once every safekeeper has sent its list of timelines.
+   * Set if the ledger may be outdated, because the previous operator process did not update it. Cleared once every safekeeper has sent its
+   * list of timelines.
    */
   private gap: LedgerGap | undefined;
   private forgotten: readonly string[] = [];
@@ -111,16 +112,16 @@ export class TimelineTable {
   }
 
   /**
-   * The number of timelines that disappeared from all safekeepers while no operator ran. Counts only those whose ids the operator does not
-   * know.
+   * The number of timelines that the operator knows to be missing, but whose ids it does not know. They disappeared from all safekeepers
+   * while no operator was running.
    */
   get unnamedCount(): number {
     return this.emptied.count;
   }
 
   /**
-   * A lower bound for the number of timelines that a restarted operator has not found yet. It is based on the counts of timelines that were
-   * stored before the restart. It drops to zero as soon as one safekeeper has sent its list of timelines.
+   * How many timelines a restarted operator has yet to find, at least. The estimate comes from the safekeepers' timeline counts before the
+   * restart. It is zero once any safekeeper has sent its list of timelines.
    */
   get unseenCount(): number {
     const views = [...this.lastScan.views.values()];
@@ -198,10 +199,11 @@ export class TimelineTable {
   }
 
   /**
-   * Adds the timelines that appear only in an outdated ledger to the table, so that the operator reports them as lost.
+   * An outdated ledger may list timelines that nothing else mentions. They were either lost or deleted (see ledger-gap.ts). This function
+   * takes them for lost, and adds them to the table so that they are reported.
    *
-   * Such timelines may instead have been deleted (see ledger-gap.ts). So none is added if there would be more timelines than the previous
-   * operator process counted, which `isSurplus` checks. That check is skipped if the ledger has turned out to be up to date.
+   * It adds none if `isSurplus` finds that there would then be more timelines than the previous operator process counted, because that
+   * suggests deletions. If the ledger has turned out to be up to date, they are always added.
    */
   private confirmUnless(isSurplus: (knownCount: number, gap: LedgerGap) => boolean): void {
     const { gap } = this;
@@ -277,16 +279,15 @@ export class TimelineTable {
     if (record.verdict?.hasJoinedData === true) return;
     record.accept();
     const { verdict } = record;
-    // Do not forget a timeline whose branches may depend on WAL that the timeline has lost. Example: a branch begins at 0/400, but the WAL
-    // after 0/300 is lost. If a compute creates the timeline again and writes past 0/400, only the operator's memory still shows that the
-    // branch depends on lost WAL.
+    // Keep the timeline if it has lost WAL that its branches may depend on. A compute could create the timeline again, and write new WAL
+    // past the branch points. Only this record would then still show that the branches' WAL was lost.
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
     if (verdict?.having.length !== 0) return;
     const possible = [...verdict.unanswered.filter(hasNoList), ...this.listers(record).map(({ id }) => id)];
-    // Forget the timeline only if no safekeeper can still have a replica. Ignore a replaced safekeeper once the timeline has moved to the
-    // successor, because the replaced safekeeper may never respond again.
+    // Forget the timeline only if no safekeeper can still have a replica. A replaced safekeeper may never respond again, so it does not
+    // count once the timeline has moved to its successor.
     const { replaced, hasMoved } = record.memberFacts;
     if (possible.every((id) => hasMoved && replaced.includes(id))) this.remove(record);
   }
@@ -307,12 +308,12 @@ export class TimelineTable {
   ): Invalidated {
     const before = this.lastScan;
     const isFirst = before === EMPTY_INVENTORY;
-    // Detect deleted timelines in an outdated ledger: with them, there would be more timelines than the previous operator process counted.
-    // Check that before this scan adds timelines to the table, because newly created timelines would raise the total too.
+    // An outdated ledger may still list deleted timelines. Trust its entries only if the total number of timelines then stays within the
+    // previous operator process's count. Check this before the scan adds its timelines, because new timelines would raise the total too.
     if (isFirst) this.confirmUnless((count, gap) => count + gap.unconfirmed.size > gap.timelineCount);
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
-    // Find the safekeepers that once had timelines, but have left the cluster. For a timeline whose members are unknown, the operator has
-    // to assume that each of them had a replica.
+    // `departed` lists the safekeepers that once had timelines but have left the cluster. If a timeline's members are unknown, the operator
+    // must assume that every departed safekeeper had a replica of it.
     const departed = this.holders().filter((id) => !now.views.has(id));
     for (const { id, timelines } of reachable) {
       const isInherited = before.views.get(id)?.timelines === undefined && (this.lastCounts.get(id) ?? 0) > 0;
@@ -386,8 +387,8 @@ export class TimelineTable {
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
-      // The safekeeper is not verified while one of its replicas is waiting to be replaced, even if that replica is intact. For example, a
-      // rescue replaces an intact replica if remote storage has more WAL than the replica.
+      // A replica that is waiting to be replaced makes its safekeeper unverified, even if the replica is intact. A rescue replaces an
+      // intact replica if, for example, remote storage has more WAL.
       if (verdict.repair === id) return false;
     }
     return true;

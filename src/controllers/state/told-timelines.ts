@@ -8,16 +8,17 @@ import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * The timelines to list in the pod annotation that instructs `restore` (the *roster*). In a large cluster not all timelines fit, so
- * `restore` reads the ledger too. The ledger can be a minute out of date, so the annotation then has the timelines for which a minute
- * matters, in this order:
+ * Selects the timelines for the roster, the pod annotation that instructs `restore`.
+ *
+ * In a large cluster not all timelines fit. `restore` finds the rest in the ledger, which can be a minute out of date. So the roster then
+ * lists only the timelines for which `restore` needs current facts, in this order:
  * - timelines for which a person has accepted a loss of commits,
  * - timelines that a pod restart will repair,
  * - other timelines that lack a replica,
  * - deleted timelines.
  *
- * `kept` is this function's previous result. If a timeline's WAL has only grown since, its old WAL positions from `kept` are repeated for
- * up to an hour. With current positions, every commit would cause a write to the cluster's status and to all pods.
+ * `kept` is the previous result. While a timeline's WAL merely grows, its positions in `kept` are reused for up to an hour. Otherwise every
+ * commit would cause a write to the cluster's status and to all pods.
  */
 export function toldTimelines(
   table: TimelineTable,
@@ -54,8 +55,7 @@ function lineOf({ baseline, replicas }: Positions, kept: string | undefined): st
   const isKept =
     earlier !== undefined &&
     [...earlier.replicas].every(([id, { commitLsn = 0n }]) => commitLsn <= (commits.get(id)?.commitLsn ?? 0n)) &&
-    // Without a baseline (the stored summary of the timeline's WAL history), compare only the replicas' positions. A timeline has no
-    // baseline if, for example, its members are unknown.
+    // A timeline may have no baseline, for example while its members are unknown. Then only the replicas' positions can be compared.
     (earlier.baseline === undefined || baseline === undefined
       ? earlier.baseline === baseline && earlier.replicas.size === commits.size
       : hasOnlyGrownLately(earlier.baseline, baseline));

@@ -30,8 +30,8 @@ export interface MembershipAnswer extends Pick<RescueInput, 'membership' | 'move
 
 interface KnownPlacement {
   /**
-   * The cache key of the storage controller's answer: the membership generation and the members that the replicas had when the controller
-   * was asked. The answer is out of date once the replicas report different values.
+   * The membership generation and the members that the replicas reported when the storage controller was asked. The cached `answer` is
+   * valid only while the replicas report the same.
    */
   readonly askedFor: string;
   /** Monotonic time in ms at which the storage controller was asked. */
@@ -50,10 +50,7 @@ export class Tracking {
   readonly disks: KnownDisks;
   /** The safekeepers' clients and addresses at the last reconcile. They are kept to notice when a safekeeper gets a new address. */
   safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle> | undefined;
-  /**
-   * When to read the timeline's offloaded WAL (WAL kept only in remote storage) a second time, after the first read has failed. Monotonic
-   * time in ms.
-   */
+  /** Set after a failed attempt to read the timeline's offloaded WAL: the monotonic time in ms at which to try again. */
   rereadsOffloadedAtMs: number | undefined;
   task: RecoveryTask | undefined;
   failed: FailedRecovery | undefined;
@@ -210,8 +207,8 @@ export class Trackings {
   }
 
   /**
-   * Whether the operator is working on more than half as many timelines as it can (`COUNT_MAX`). To leave room for timelines that need
-   * attention, it then stops working on those that only need their status refreshed.
+   * Whether more than half of the `COUNT_MAX` places for timelines are taken. The operator then keeps no place for a timeline that only
+   * needs its status refreshed, to leave room for timelines that need attention.
    */
   get isCrowded(): boolean {
     return this.all.size > COUNT_MAX / 2;

@@ -23,10 +23,9 @@ export function outcomeIfAbsent(
   const { cluster, record, timeline, object, status, tracking, settings, clock } = context;
   const grace = { nowMs: clock.monotonicMs(), gracePeriodMs: settings.gracePeriodMs };
   if (plan.reason !== 'TimelineDeleted') {
-    // Look for proof that a safekeeper once had this timeline, which rules out a mistyped id in the SafekeeperTimeline. Either is enough:
-    // - The operator created the SafekeeperTimeline itself.
-    // - A pod reports a seal for this timeline id. A seal's report lacks the tenant id, so it counts only if no pageserver is configured. A
-    //   pageserver can confirm both ids.
+    // A timeline that no safekeeper has may just be a mistyped id in the SafekeeperTimeline. The id is right if the operator created that
+    // object itself, or if a pod reports a seal for the timeline. A seal's report lacks the tenant id, so rely on it only if there is no
+    // pageserver, which could confirm both ids.
     const wasListed =
       isMadeByInventory(object?.metadata.labels) || (cluster.pageservers === undefined && isSealed(context));
     const exists = isNamed(context) || cluster.pageservers?.positions.ingested(timeline) !== undefined;
@@ -46,11 +45,11 @@ export function outcomeIfAbsent(
 }
 
 /**
- * Whether the timeline was once on the safekeepers, although the operator has no memory of seeing it there. That happens if the
- * SafekeeperTimeline of a lost timeline is deleted and applied again. Either of these counts as proof:
+ * Whether the operator has forgotten that this timeline once had replicas. That happens if somebody deletes the SafekeeperTimeline of a
+ * lost timeline and then applies it again. Either of these proves that the timeline had replicas:
  * - A rescue of the timeline is under way.
- * - The pageserver has the timeline, and a pod reports a seal for it (the placeholder that `restore` leaves for a missing replica). The
- *   pageserver alone proves nothing, because it also has timelines on which no compute has run yet.
+ * - A pod reports a seal for the timeline, and the pageserver has the timeline. The pageserver alone is no proof, because it also has
+ *   timelines on which no compute has run yet.
  */
 export function wasForgotten(context: ReconcileContext): boolean {
   const { cluster, record, timeline, rescue } = context;

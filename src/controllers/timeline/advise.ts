@@ -108,8 +108,8 @@ function hasLasted({ status, clock }: ReconcileContext): boolean {
 }
 
 /**
- * If `spec.replace` names at least half of the timeline's members, returns those members. The remaining members are then too few for a
- * majority. Always undefined for a timeline without membership generations.
+ * Detects that too few members are left for a majority, because `spec.replace` declares at least half of them gone. Returns the members
+ * that are gone in that case, and otherwise undefined. Applies only to timelines with a membership configuration.
  */
 export function replacedMajority({ cluster, record }: ReconcileContext): SafekeeperId[] | undefined {
   const { members, isConfigured } = record.memberFacts;

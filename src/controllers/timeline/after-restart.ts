@@ -21,9 +21,9 @@ export async function askAfterRestart(
   for (const id of reads.keys()) {
     const { backoff } = repairOutlooks.of(id);
     if (backoff === undefined || backoff.result === 'Succeeded') continue;
-    // If the replica is still sealed after a repair, ask the storage controller whether the timeline was deleted or has moved to other
-    // safekeepers. In both cases `restore` copies nothing, so the operator must not request another repair. Ask in every reconcile, even if
-    // the last repair was for other timelines.
+    // The replica is still sealed after a repair. Perhaps `restore` refused to copy it because the timeline was deleted or has moved to
+    // other safekeepers. Another repair would then be useless, so ask the storage controller. Ask in every reconcile, even if the last
+    // repair was for other timelines.
     if (awaitsCopyOverSeal(context, reads, id)) {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = await ownership.of(id, timeline, sinceMs, signal);

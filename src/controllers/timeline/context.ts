@@ -62,8 +62,8 @@ export function contextOf(
 }
 
 /**
- * Takes the baseline from the timeline's status if another operator process has finished a rescue. The baseline in this process's memory is
- * then outdated, because it describes the history that the rescue gave up.
+ * Another operator process may have finished a rescue of this timeline. This process then still has the old baseline in memory, which
+ * describes the history that the rescue gave up. In that case, this function loads the new baseline from the timeline's status.
  */
 function followRescue(record: TimelineRecord, { baseline: entry, rescue }: SafekeeperTimelineStatus): void {
   if (rescue === undefined || entry?.rescue !== rescue.id || record.positions.baseline?.rescue === rescue.id) return;

@@ -66,12 +66,12 @@ export function handledDecisions(
   plan: Plan | undefined,
   rescuing?: Rescuing,
 ): Handled {
-  // If the plan still asks for approval, the object's current annotations have failed to approve the proposed recovery. Mark them as
-  // handled, so that they cannot approve a later recovery by accident.
+  // If the plan still asks for approval, any approval in the object's annotations does not match the proposed recovery. Mark those
+  // annotations as handled, so that they cannot approve a later recovery by accident.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
-  // The annotation `force-donor` has done its job once a majority of the replicas is intact again, so mark it as handled then. Waiting for
-  // a finished recovery in the status is not enough: if the init container `restore` makes the copy, the status shows no recovery.
+  // Mark the annotation `force-donor` as handled once a majority of the replicas is intact again. Do not wait for the status to show a
+  // finished recovery, because a copy made by `restore` never appears there as a recovery.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = annotationOf(object, name);

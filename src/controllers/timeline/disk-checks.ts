@@ -57,9 +57,9 @@ export async function checkDisks(
 }
 
 /**
- * Lets a replica with wrong bytes in its WAL count as intact again, in two cases:
- * - Another replica is lost or lacks WAL. Its recovery could not start with too few intact replicas. The wrong bytes do not spread, because
- *   a recovery compares the replicas' WAL before it copies.
+ * A replica whose WAL has wrong bytes is marked as damaged. This function removes the mark in two cases:
+ * - Another replica is lost or lacks WAL, and needs a recovery. The mark could leave too few intact replicas for that recovery to start.
+ *   The wrong bytes do not spread, because a recovery compares the replicas' WAL before it copies.
  * - The damaged segment is already in remote storage, and a person has asked for a new check with the annotation `reconcile-at`.
  */
 function clearDamageMarks(context: ReconcileContext, observation: Observation): void {

@@ -64,8 +64,8 @@ export function takeRecoveryResult({
     case 'Discarded':
     case 'Failed': {
       if (result.kind === 'Failed' && result.promised !== undefined) {
-        // Remember the WAL position that the failed copy should have reached. The recipient's replica does not count as intact until it
-        // reaches that position.
+        // The failed copy may have left an incomplete replica on the recipient. Remember the WAL position that the copy should have
+        // reached, so that the replica does not count as intact until it gets there.
         const { baseline, replicas } = record.positions;
         record.learn({ positions: { baseline, replicas: new Map(replicas).set(recipient, result.promised) } });
       }
@@ -73,8 +73,8 @@ export function takeRecoveryResult({
         record.learnDeletion([recipient], 'Safekeeper');
       // Check the disks again before the next attempt, because the donor's disk may have caused the failure.
       tracking.disks.expire();
-      // Back off before the next attempt. That also applies to a recovery that was only dropped because its plan was out of date
-      // (`Discarded`): the same may happen again, and each attempt may raise the members' term.
+      // Back off before the next attempt, even if the recovery was merely `Discarded` because its plan was out of date. That can happen
+      // repeatedly, and each attempt may raise the members' term.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
       const delayMs = retryDelayMs(count);
       tracking.noteFailure({
@@ -86,9 +86,8 @@ export function takeRecoveryResult({
       });
       return task;
     }
-    // Neither result counts as a failed attempt, so there is no backoff and the disks need no new check. `Overtaken` means that the
-    // recovery stopped before its pull, for example after waiting too long for other pulls. Such a recovery is simply planned and queued
-    // again.
+    // These two results are not failures, so they cause no backoff and no new check of the disks. An `Overtaken` recovery stopped before
+    // its pull, for example because it had waited too long for other pulls. It is simply planned and queued again.
     case 'Overtaken':
     case 'Cancelled':
       return task;

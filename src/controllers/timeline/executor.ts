@@ -221,7 +221,8 @@ export class Executor {
   ): NonNullable<Acted['pending']> {
     const { log, current, random, isLeading, metrics, enqueue, signal } = this.options;
     const { key, cluster, tracking, object, spec, settings, clock } = observed;
-    // Copy the cluster's current values, because its `ClusterRuntime` changes whenever the SafekeeperCluster does.
+    // Remember the settings on which this recovery is based, so that `findStaleInput` can detect a later change. Copy the fields of
+    // `cluster`, because that object is updated whenever the SafekeeperCluster changes.
     const basis = { object, spec, cluster: { key: cluster.key, uid: cluster.uid, spec: cluster.spec } };
     const isUnannounced = needsNoAnnouncement(observed, intent);
     const isShown = ({ status }: SafekeeperTimeline) =>

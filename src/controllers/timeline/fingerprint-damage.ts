@@ -20,11 +20,11 @@ import type { ReconcileContext } from './steps.ts';
 const FILE_START_BYTES = PAGE_HEADER_BYTES_MAX + 8n;
 
 /**
- * The fingerprints of this replica that differ from the expected ones only because the replica's WAL is damaged. Such a difference does not
- * mean that the replica has another history. The damage itself is reported by the periodic comparison in scrub.ts.
+ * Checks whether damage to a replica's WAL explains its unexpected fingerprints, and returns the fingerprints that it explains. They must
+ * not be taken as a sign of another history. Reporting the damage is left to scrub.ts.
  *
- * Throws a Failure if the safekeeper stops responding before the difference is explained. That is likely for a damaged replica, because the
- * operator restarts its pod.
+ * Throws a Failure if the safekeeper stops responding during the check. That is to be expected, because the operator restarts the pod of a
+ * damaged replica.
  */
 export async function findDamaged(
   context: ReconcileContext,
@@ -34,14 +34,14 @@ export async function findDamaged(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const { baseline, recorded } = known;
-  // This check keeps damaged WAL from being mistaken for a second history. If a second history is already known, skip the check for a
-  // hollow replica: it would read up to two segments and change nothing. Otherwise a hollow replica needs the check too, because it may
-  // have zeros in place of its last WAL file.
+  // Skip a hollow replica if the timeline is already known to have two histories. The check only keeps damage from being mistaken for a
+  // second history, so it would read up to two segments for nothing. While no second history is known, hollow replicas are checked like any
+  // other, because a hollow replica's last WAL file may be all zeros.
   const isSettled = baseline?.conflict !== undefined || baseline?.replacedBytes !== undefined;
   if (isSettled && recorded.get(holder.id)?.isHollow === true) return [];
   const disputed = disputedWindows(baseline, holder, all);
-  // Each entry of `disputed` is a range of this replica's WAL with an unexpected digest. If one range proves to be damaged, assume that all
-  // of them are. They cannot always be proved one by one, because the other replicas may not have the newest range yet.
+  // Check the WAL ranges whose digests are unexpected. If one range is damaged, blame damage for all of them. A proof for each range is not
+  // always possible, because the other replicas may not have the newest WAL to compare with yet.
   for (const own of disputed) {
     const verdict = await checkWindow(context, holder, own, signal);
     if (verdict === 'Sound') continue;
@@ -86,7 +86,7 @@ async function checkWindow(
 ): Promise<RecordVerdict> {
   const client = cluster.safekeepers.get(id)?.client;
   if (client === undefined) return 'Unknown';
-  // The safekeeper's WAL port sends only committed WAL, so the end of the range may remain unchecked.
+  // Stop at the commit position, because the safekeeper sends only committed WAL. The rest of the range stays unchecked.
   const endLsn = minLsn(window.lsn, status.commitLsn);
   const size = status.walSegmentSize;
   let from = maxLsn(segmentStart(segmentNumber(window.fromLsn, size), size), status.timelineStartLsn);

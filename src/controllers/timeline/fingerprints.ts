@@ -84,9 +84,8 @@ async function readFingerprints(
   signal: AbortSignal,
 ): Promise<Fingerprint[]> {
   const client = cluster.safekeepers.get(id)?.client;
-  // If some of this timeline's WAL was given up and written anew (`replacedEndLsn` is set), remote storage may still have the old segments.
-  // In that case ask only for digests of WAL that is on the safekeeper's disk. For any other range, the safekeeper would read remote
-  // storage, and might hash the old WAL.
+  // After a timeline has given up WAL and written new WAL at the same LSNs (`replacedEndLsn` is set), remote storage may still have the old
+  // segments. A digest of those would be misleading. So for such a timeline, ask only about WAL that is on the safekeeper's own disk.
   const readable = windows.filter(
     (each) => hasWindow(status, each) && (keeps(status, each.fromLsn) || baseline?.replacedEndLsn === undefined),
   );

@@ -35,8 +35,9 @@ import { judgeWaitingBranch } from './waiting-branch.ts';
 import { isDecidable, needsSeeds, undecidedPlanOf } from '../../api/rescue.ts';
 
 /**
- * The operator normally creates a SafekeeperTimeline to report that it does not know a timeline's members. That could be thousands of
- * objects. So in a cluster with more timelines than this, it does so only for timelines with fewer than three intact replicas.
+ * A timeline whose members are unknown normally gets a SafekeeperTimeline that reports the problem. In a large cluster, that could make
+ * thousands of objects. So if the cluster has more timelines than this, such a timeline gets an object only if it also has fewer than three
+ * intact replicas.
  */
 const UNKNOWN_SHOWN_MAX = 1_000;
 const IDLE_MS_MIN = 30_000;
@@ -87,10 +88,11 @@ export function judge(observed: Observed, acted: Acted): Judged {
 }
 
 /**
- * Whether a rescue that creates new, empty replicas (seeds) has begun and not ended. Normally `status.rescue` says so. But that field is
- * lost if somebody deletes the SafekeeperTimeline during the rescue. The result then stays true until one of two things happens:
- * - Another rescue begins, and `status.rescue` can be used again.
- * - The timeline is healthy again: it has all its replicas, and the pageserver (if the spec names one) shows that Postgres can start.
+ * Whether a rescue has begun to create seeds and has not finished. Normally `status.rescue` shows that.
+ *
+ * If somebody deletes the SafekeeperTimeline during the rescue, that status is gone, and the operator relies on its memory. The timeline
+ * then counts as half seeded until another rescue begins, or until it is healthy again. Healthy means that it has all its replicas, and
+ * that the pageserver, if one is configured, shows that Postgres can start.
  */
 function isHalfSeeded({ record, cluster, timeline }: Observed, { planned, rescuing }: Acted): boolean {
   const entry = rescuing?.entry;
@@ -127,8 +129,8 @@ function offeredRescue({ paused }: Observed, { rescuing, planned }: Acted) {
 function followRest({ record, clock, readAtMs }: Observed, { members, replicas, baseline }: Planned): void {
   const witnesses = witnessesOf(replicas);
   const hasQuorum = members !== undefined && hasWitnessBound(members, witnesses);
-  // Do not call the timeline idle if a replica has WAL after the last known commit. That further WAL may be committed too, because a
-  // safekeeper that crashes forgets its latest commit position.
+  // A replica may have WAL after the last known commit. That WAL may contain newer commits, because a safekeeper forgets its latest commit
+  // position in a crash. So the timeline does not count as idle.
   if (witnesses.some(({ status }) => soundEnd(baseline, status) > (baseline?.endLsn ?? status.flushLsn)))
     return record.noteRest(undefined);
   if (hasQuorum && !witnesses.some(isConnected)) return record.noteRest(clock.wallTimeMs());
@@ -137,8 +139,8 @@ function followRest({ record, clock, readAtMs }: Observed, { members, replicas, 
 }
 
 /**
- * Keeps a timeline with intact replicas from being reported as healthy if the WAL at a branch point is missing, or may be missing. That can
- * be the point where a branch splits off from this timeline, or where this timeline splits off from an ancestor.
+ * A timeline can have intact replicas and still lack the WAL at a branch point: its own, or that of one of its branches. If that WAL is
+ * missing or may be missing, this function replaces the healthy `outcome` with one that says so.
  */
 function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew: boolean): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
@@ -159,9 +161,10 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 }
 
 /**
- * Replaces the outcome of a healthy timeline by a problem if the pageserver cannot get certain WAL from the replicas. There are two cases:
- * - Some WAL exists only in the pageserver's memory, so the replicas could not send it again after a crash of the pageserver.
- * - A branch needs WAL that the replicas have but do not send, because they no longer know that this WAL is committed.
+ * A timeline with healthy replicas can still have a problem with its pageserver. This function reports that problem in place of `outcome`,
+ * in two cases:
+ * - Some WAL exists only in the pageserver's memory. If the pageserver crashed, the replicas could not send that WAL again.
+ * - The pageserver needs more WAL for a branch. The replicas have that WAL but do not send it, having forgotten that it is committed.
  */
 function checkPageserver(observed: Observed, outcome: Outcome): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
@@ -169,8 +172,8 @@ function checkPageserver(observed: Observed, outcome: Outcome): Outcome {
 }
 
 /**
- * The members that may have had a replica before the operator began to watch this timeline. The operator cannot know which of them did, so
- * it assumes all current members, except those that report the timeline as deleted.
+ * Guesses which safekeepers had a replica before the operator began to watch this timeline: all current members, except those that report
+ * the timeline as deleted.
  */
 function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
   return replicas.flatMap(({ id, state }) =>
@@ -179,9 +182,11 @@ function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
 }
 
 /**
- * The safekeepers that may have a replica: they report one now, or had one and do not respond. If `spec.members` omits one of them, the
- * operator distrusts `spec.members` until that safekeeper reports that it has no replica. The result is empty if `spec.members` is not set,
- * or if the timeline has membership generations.
+ * Finds the safekeepers that may have a replica, so that a hand-written `spec.members` can be checked against them. A safekeeper counts if
+ * it reports a replica, or if it once had one and does not respond now. While `spec.members` omits such a safekeeper, the operator does not
+ * trust that list.
+ *
+ * Empty if `spec.members` is not set, or if the timeline has membership generations.
  */
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
@@ -208,8 +213,8 @@ function verdictOf(
   // Do not count the timeline as deleted while a compute is still connected to a majority of its members. If a safekeeper reports a
   // deletion in that situation, only that safekeeper's replica was deleted, by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
-  // Do not believe a new report that the timeline was deleted while the storage controller still assigns the timeline to a safekeeper. A
-  // deletion that the operator has stored earlier remains valid.
+  // A safekeeper may report the timeline as deleted while the storage controller still assigns it to a safekeeper. Believe the controller
+  // then, unless the operator has already recorded the deletion.
   const isInDoubt = record.memberFacts.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isWorthReporting(observed, planned, outcome);
   const problem = record.memberFacts.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
@@ -269,9 +274,10 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
-    // Ask a person to name the members only after all safekeepers have responded. But do not wait for a safekeeper that is still running
-    // `restore`, or has been down for `unknownTimeoutMs`, because that could be a deadlock. `restore` cannot finish until the members are
-    // known, and a safekeeper on a dead node cannot get a new disk until then.
+    // Ask a person to name the members only after all safekeepers have responded. Do not wait for these two kinds of safekeeper, though,
+    // because they may themselves be waiting for the members to be known:
+    // - One that is still running `restore`, which needs the members in order to finish.
+    // - One that has been down for `unknownTimeoutMs`. If its node is dead, it gets a new disk only once the members are known.
     const nowMs = clock.monotonicMs();
     const isAllSeen =
       cluster.memberIds !== undefined &&

@@ -23,16 +23,16 @@ import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
  */
 const DELETIONS_MS = 30_000;
 /**
- * Whether a migration may go on without this safekeeper. It may if a person has named the safekeeper in `spec.replace`, or has removed it
- * from `spec.safekeepers`. A missing pod is not enough, because the pod may return.
+ * Whether a migration may go on although this safekeeper is unreachable. A person must have given the safekeeper up, by naming it in
+ * `spec.replace` or by removing it from `spec.safekeepers`. A missing pod is not enough, because the pod may return.
  */
 export function mayBeUnreachable(id: SafekeeperId, { spec, safekeepers }: ClusterRuntime): boolean {
   return spec.replace.has(id) || (spec.source.kind === 'static' && !safekeepers.has(id));
 }
 
 /**
- * Whether the storage controller may be asked for this migration now. If other migrations come first, the timeline waits in the queue of
- * migrations. If something else prevents the migration, the timeline leaves that queue, so that other timelines need not wait for it.
+ * Whether the operator may ask the storage controller to start this migration now. Migrations take turns in a queue. A timeline whose
+ * migration cannot start for a reason of its own leaves the queue, so that it does not hold up the others.
  */
 export async function takeMigrationTurn(
   observed: Observed,
@@ -141,9 +141,9 @@ async function migrationBlocker(
 }
 
 /**
- * The outcome to report while the timeline's migration waits to start or to be retried. Normally that is the timeline's ordinary outcome,
- * `otherwise`. But "members are unavailable" and "members disagree about the membership configuration" are both reported as "waiting for
- * the migration".
+ * The outcome to report while a migration waits to start or to be retried. Usually this is the timeline's ordinary outcome, which is passed
+ * as `otherwise`. If that outcome is about unavailable members or conflicting membership configurations, the result says instead that the
+ * timeline waits for the migration.
  */
 export function beforeMigration(context: ReconcileContext, wanted: WantedMigration, otherwise: Outcome): Outcome {
   const { migration, migrations } = wanted;

@@ -77,8 +77,8 @@ async function readFirstPosition(context: ReconcileContext, signal: AbortSignal)
 }
 
 /**
- * Whether somebody has deleted the SafekeeperTimeline during a rescue that creates new replicas (seeds). The rescue's state was stored in
- * that object, so the rescue will never finish.
+ * Whether a rescue was cut off while it was creating seeds, because somebody deleted the SafekeeperTimeline. That object held the rescue's
+ * state, so the rescue will never finish.
  */
 function isRescueLost({ record, rescue }: ReconcileContext): boolean {
   return rescue === undefined && record.memberFacts.isHalfSeeded;
@@ -127,9 +127,9 @@ function mayHaveTraces({ rescue, record }: ReconcileContext): boolean {
 }
 
 /**
- * Reads all replicas of a previously healthy timeline again if the compute seems to stream WAL to only some of them. That may be a false
- * alarm: the compute may have begun to stream between the reads of two replicas. Reading only some replicas again would make the others
- * seem to lag behind.
+ * Rules out a false alarm about a previously healthy timeline. If a compute begins to stream WAL between the reads of two replicas, it
+ * seems to stream to only some of them. This function then reads the replicas again. It reads all of them, because a replica that kept its
+ * older status would seem to lag behind.
  */
 async function withStartedCompute(
   context: ReconcileContext,
@@ -165,18 +165,19 @@ async function withSurvivorLast(
     ({ status }) => status.term === own.status.term && status.commitLsn > own.status.flushLsn,
   );
   if (!isOvertaken) return reads;
-  // Read the survivor again, but keep its first response too (`firstStatus`). The other replicas are compared with that first response.
-  // They are not read again, so compared with the survivor's second response they would seem to lag behind.
+  // Only the survivor is read again. Next to its newer status, the other replicas would seem to lag behind. So keep the survivor's first
+  // status too (`firstStatus`), and compare the other replicas with that.
   const firstStatus = reads.get(own.id)?.firstStatus ?? own.status;
   const again = await readAll(context, [own.id], signal);
   return new Map([...reads, ...[...again].map(([id, reading]) => [id, { ...reading, firstStatus }] as const)]);
 }
 
 /**
- * The pageserver's last known position. Just after the operator has restarted, the position may come from the stored rescue plan.
+ * The pageserver's last known position. If the operator has just restarted and has not read the position yet, it is taken from the stored
+ * rescue plan.
  *
- * If a rescue without a survivor is planned, the result also has `shortfall`, with the pageserver's position at the time of planning.
- * Comparing the two positions shows whether the pageserver has advanced since.
+ * While a rescue without a survivor is planned, the result's `shortfall` holds the position at the time of planning. That lets the caller
+ * see whether the pageserver has advanced since.
  */
 function lastIngested(context: ReconcileContext): Ingested | undefined {
   const { cluster, status } = context;
@@ -195,8 +196,10 @@ function lastIngested(context: ReconcileContext): Ingested | undefined {
 }
 
 /**
- * The pageserver's last known position. The result has `lacksRecord` set if Postgres cannot start at that position, because a rescue still
- * had to write one WAL record when somebody deleted the SafekeeperTimeline. Such a rescue never resumes.
+ * The pageserver's last known position.
+ *
+ * After creating seeds, a rescue may have to write one WAL record so that Postgres can start. If somebody deletes the SafekeeperTimeline
+ * before that, the record is never written. The result then has `lacksRecord` set.
  */
 function lastPosition(context: ReconcileContext): PageserverPosition | undefined {
   const read = context.cluster.pageservers?.positions.ingested(context.timeline);
@@ -205,17 +208,17 @@ function lastPosition(context: ReconcileContext): PageserverPosition | undefined
 
 function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): boolean {
   const committedLsn = maxLsn(plannedLsn, parseLsn(rescue.committedLsn) ?? plannedLsn);
-  // Check whether the pageserver has restarted since the rescue was planned, or the tenant has moved to another pageserver. In both cases
-  // the pageserver has forgotten the WAL after its last upload. After a move, the start time may be earlier than before, so any difference
-  // counts.
+  // A pageserver forgets the WAL after its last upload when it restarts, or when the tenant moves to another pageserver. In both cases its
+  // start time differs from the one stored with the rescue plan. Any difference counts, because the other pageserver may have started
+  // earlier.
   const [nowMs = NaN, plannedMs] = [read?.startedMs, Date.parse(rescue.times?.pageserverStarted ?? '')];
   const isOtherProcess = Math.abs(nowMs - plannedMs) > 0;
   return isOtherProcess || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn;
 }
 
 /**
- * Whether the problem that led to this rescue still exists: the replicas lack the WAL that the pageserver has to read next. For a timeline
- * that was retired because of that missing WAL, the problem never goes away.
+ * Whether the replicas still lack WAL that the pageserver needs next, which is the problem that the rescue has to solve. Stays true forever
+ * if the timeline was retired because of that missing WAL.
  */
 function isOpen({ phase, isReplayed, refusal }: RescueEntry): boolean {
   if (phase === 'Retired') return refusal === 'WalBehindGap';
@@ -228,8 +231,8 @@ function sourceOf({ source, lsn: end }: RescueEntry): Shortfall['source'] {
 }
 
 /**
- * Whether a rescue is in the middle of giving the timeline new, empty replicas (seeds). If the rescue is abandoned halfway, the result
- * stays true until the next rescue is planned.
+ * Whether a rescue is replacing the timeline's replicas with seeds. A rescue that was abandoned halfway still counts, until the next rescue
+ * is planned.
  */
 function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
   if (rescue === undefined || rescue.survivor !== undefined) return false;
@@ -238,10 +241,11 @@ function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
 }
 
 /**
- * Returns the pageserver's position, marked as "no replica reaches this position" (`shortfall`). Used while a rescue creates seeds.
+ * The pageserver's position while a rescue creates seeds. The result's `shortfall` says that no replica reaches this position.
  *
- * The mark is moved to the current position, so that the pageserver does not seem to have advanced past it. Such an advance normally shows
- * that a compute has sent the missing WAL to a replica. But here the pageserver may have got its new WAL from the rescue itself.
+ * Normally `shortfall` keeps the position at which the rescue was planned, and a pageserver that gets further shows that a compute has
+ * supplied the missing WAL. At this stage, though, the rescue itself may be sending WAL to the pageserver. So `shortfall` follows the
+ * current position, and no such conclusion is drawn.
  */
 function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
   const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
@@ -327,8 +331,9 @@ async function followLosses(
       });
     if (answer.kind !== 'NotFound') continue;
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
-    // Ask for the start time of the safekeeper's process only if this safekeeper once had the timeline, or is known to have lost it. Any
-    // other safekeeper is probably not a member, so save the request and use the start time from the last scan.
+    // A loss is stored with the start time of the safekeeper's process, and reading that time costs a request. A safekeeper that neither
+    // had the timeline nor is known to have lost it is probably no member. For such a safekeeper, the start time from the last scan will
+    // do.
     const process = async () =>
       record.memberFacts.holders.includes(id) || known !== undefined
         ? await readProcess(cluster.safekeepers.get(id), signal)
@@ -354,8 +359,8 @@ function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 
 }
 
 /**
- * Remembers each safekeeper's response, and when the safekeeper first gave it. That time may be before this reconcile: for a lost replica
- * it is when the loss was first reported, and for an unreachable safekeeper it is when the scans found the safekeeper down.
+ * Remembers each safekeeper's response, and since when the safekeeper has been giving it. That can be earlier than this reconcile. A lost
+ * replica counts from the first report of the loss, and an unreachable safekeeper from the time when a scan found it down.
  */
 function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;

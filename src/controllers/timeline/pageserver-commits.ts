@@ -90,8 +90,8 @@ export async function withPageserverCommits(
 }
 
 /**
- * Holds back replicas on which a new compute may have overwritten commits: they count as not responding until the operator has read the
- * pageserver's position. This matters just after the operator has started.
+ * Just after the operator has started, it does not know the pageserver's position yet. Until it does, this function treats a replica as not
+ * responding if a new compute may have overwritten commits on that replica.
  *
  * Say that WAL was committed up to 0/400 (`baseline.owedLsn`), and a replica shows a new term that begins at 0/300. Only a comparison with
  * the pageserver can tell whether commits were overwritten. If the operator accepted the replica first, it would store the new term as
@@ -104,8 +104,8 @@ function untilPageserverIsRead({ cluster, record, timeline }: ReconcileContext, 
   if (positions === undefined || doubted.length === 0) return observation;
   const reading = positions.read(timeline);
   if (reading !== undefined && reading.answer.kind !== 'Position') return observation;
-  // Reconcile again once the pageserver's position is known. A position that has arrived during this reconcile cannot be used yet: for the
-  // comparison, the pageserver must be read first, and the replicas afterwards.
+  // The comparison needs a pageserver position that was read before the replicas. This reconcile has read the replicas already, so request
+  // another reconcile as soon as the position is known.
   if (reading === undefined) positions.read(timeline, () => cluster.enqueue(record, 'user'));
   else cluster.enqueue(record, 'user');
   const answer = { kind: 'Unknown', problem: "its WAL has not been compared with the pageserver's yet" } as const;
@@ -164,14 +164,14 @@ interface Cache {
 }
 
 /**
- * Checks for a *join*: the pageserver has read another history up to some LSN, and this replica's WAL after that LSN (see
- * domain/history/joined.ts). Returns undefined without checking, unless all of these hold:
- * - The replica contains the pageserver's last commit, according to `last`.
+ * Checks whether the pageserver has *joined* two histories: it has read another history first, and then gone on with this replica's WAL
+ * (see domain/history/joined.ts). The check is made only if all of these hold, and otherwise the result is undefined:
+ * - The replica has the pageserver's last commit. `last` is the result of that comparison.
+ * - The replica's WAL may diverge from a known history before that commit.
  * - The replica is not known to be damaged.
- * - The replica's WAL may diverge from a known history before that commit. `forks` lists the LSNs where it may.
  *
- * A definite result is cached, because WAL that is written later cannot change it. The check is repeated only if the pageserver restarts,
- * or if the replica's start LSN, its last term or `forks` change.
+ * A definite result is cached, because later WAL cannot change it. The check is repeated only if the pageserver restarts, or if there is a
+ * change in the replica's start LSN, its last term, or the LSNs at which it may diverge.
  */
 async function checkJoin(
   context: Asking & Pick<ReconcileContext, 'record'>,
@@ -236,8 +236,8 @@ function joinProbeOf(asking: Asking, wal: SparseWal, signal: AbortSignal): JoinP
   const timeAt = async (position: Lsn) => {
     if (times.has(position)) return times.get(position);
     const { status, lastCommitUs } = (await askPageserver(asking, position, signal)) ?? {};
-    // Throw on an error response, instead of treating it as "no commit". `searchJoin` asks for the last commit's time at many LSNs, and
-    // assumes a commit between any two LSNs with different answers. An error that counted as an answer would look like such a commit.
+    // Throw on an error response, instead of treating it as "no commit". `searchJoin` finds commits by looking for LSNs at which this
+    // function's result changes. A wrong "no commit" would be such a change, and so would look like a commit.
     if (lastCommitUs === undefined && status !== NO_COMMIT_STATUS)
       throw new Failure('UnexpectedAnswer', `the pageserver has responded with status ${status}`);
     times.set(position, lastCommitUs);

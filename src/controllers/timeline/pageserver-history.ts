@@ -34,9 +34,9 @@ export async function checkPageserverHistory(
   const replicasAt = (position: Lsn) =>
     answersOf(observation).flatMap(({ id, status }) => {
       const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, position) : undefined;
-      // Select the replica if its WAL may diverge from the pageserver's, at `fork.lsn`. Once a rescue is planned (`shortfall` is set), only
-      // a divergence before the baseline's end needs this check. A later one comes with a term that the baseline lacks, and the rescue's
-      // planning detects such terms anyway.
+      // Check a replica only if its WAL may diverge from the pageserver's. Once a rescue is planned (`shortfall` is set), ignore a
+      // divergence at or after the end of the baseline. Such WAL has a term that the baseline lacks, so the rescue's planning notices it
+      // anyway.
       return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn)) ? id : [];
     });
   const open = [...new Set([lowestLsn, highestLsn])].filter((position) => replicasAt(position).length > 0);

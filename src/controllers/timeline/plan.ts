@@ -52,20 +52,20 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
     cluster: cluster.memberIds,
     lastKnown: members,
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
-    // Use the members that the storage controller reported during a rescue, unless the timeline has been migrated since. After a migration,
-    // the baseline has a higher membership generation than that report.
+    // During a rescue, the operator asks the storage controller for the members. Use that answer unless the baseline has a higher
+    // membership generation, which means that the timeline has been migrated since.
     placement: (placement?.generation ?? 0) < (record.positions.baseline?.generation ?? 0) ? undefined : placement,
     isReplaced: (id) => cluster.spec.replace.has(id),
     lastWhole: membersWhenWhole,
     listedBy: [...holders, ...timelines.listers(record).map(({ id }) => id)],
-    // The safekeepers whose list of timelines has not been read yet, so that they may still turn out to be members. A safekeeper whose last
-    // known list was empty is left out, so that no timeline waits for it.
+    // The safekeepers that have not sent their list of timelines yet. Any of them may turn out to be a member. A safekeeper that had no
+    // timelines when it was last seen is left out, so that no timeline waits for it.
     unlisted: [...safekeepers.keys()].filter(
       (id) => inventory.views.get(id)?.timelines === undefined && timelines.listedCounts.get(id) !== 0,
     ),
     deletedOn,
-    // `spec.replace` changes the member list directly only for a timeline without a membership configuration. Other timelines get new
-    // members only through a migration by the storage controller, even if no replica is left to report their configuration.
+    // Apply `spec.replace` here only if the timeline has no membership configuration. A timeline with a configuration gets new members only
+    // when the storage controller migrates it. That holds even after all its replicas are lost.
     ...(isConfigured ? {} : { replacements: cluster.spec.replace, former: replaced, hasMoved }),
     allowsSmallCluster: true,
   };

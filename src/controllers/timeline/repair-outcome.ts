@@ -76,10 +76,9 @@ function cannotRestore(id: SafekeeperId, outcome: Trouble, failure: RestoreFailu
 }
 
 /**
- * Whether the operator restarts the pod without a person. Even with `injectRestore` and the mode `Automatic`, a person has to restart the
- * pod in two cases:
- * - The replica is sealed, and the operator does not manage the pod.
- * - The replica has a fault other than a seal, and the storm brake is on.
+ * Whether the operator itself restarts the pod for a repair. That requires `injectRestore` and the mode `Automatic`. In addition:
+ * - For a sealed replica, the operator must manage the pod.
+ * - For any other fault, the storm brake must be off.
  */
 function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): boolean {
   const { protection, recovery } = context.cluster.spec;

@@ -51,8 +51,8 @@ function learnMigration(
   const leaving = [...moves].flatMap(([id, by]) =>
     current.includes(id) || (begun.includes(id) && next.includes(by)) ? [id] : [],
   );
-  // A migration may have begun before a person removed the safekeeper from `spec.replace` or `spec.drain`. Keep counting that safekeeper as
-  // replaced until the storage controller has finished or aborted the migration.
+  // A person may remove a safekeeper from `spec.replace` or `spec.drain` after its migration has begun. The safekeeper still counts as
+  // replaced until the storage controller has finished or aborted that migration.
   const undone = members.sets.length > 1 || !isTold ? begun.filter((id) => !moves.has(id)) : [];
   const replaced = sortedIds([...leaving, ...undone]);
   const hasMoved = replaced.every((id) => !current.includes(id));
@@ -60,19 +60,19 @@ function learnMigration(
 }
 
 /**
- * The safekeepers from which the timeline has begun to migrate away.
+ * The safekeepers that the timeline has begun to migrate away from.
  *
- * An earlier operator process may have begun a migration without storing that fact. So a safekeeper also counts if its successor has
- * already taken its place among the members. The computes may not know the new members yet. The operator therefore requests the migration
- * again, which makes the storage controller notify them.
+ * The previous operator process may have stopped before it recorded a migration. Such a migration is recognized by its result: the
+ * successor is a member, and the old safekeeper is not. The operator then requests the migration again, so that the storage controller
+ * tells the computes about the new members.
  */
 export function begunMoves(
   { memberFacts, isInherited }: TimelineRecord,
   moves: Replacements,
   { sets: [current = []], membership }: Members,
 ): SafekeeperId[] {
-  // Whether the safekeeper may have been a member before. If the timeline's earlier members are unknown, any safekeeper may have been one,
-  // unless the membership generation is still 1. At generation 1 the members have never changed.
+  // Whether the safekeeper may be a former member. If the operator has no record of the earlier members, it assumes so for every
+  // safekeeper. The exception is generation 1, at which the members have never changed.
   const mayHaveLeft = (id: SafekeeperId) =>
     memberFacts.members.includes(id) || (memberFacts.members.length === 0 && isInherited && membership.generation > 1);
   const unseen = [...moves].flatMap(([id, by]) =>
@@ -104,9 +104,11 @@ export function replacementEntry(
 }
 
 /**
- * The value of `neon.safekeepers` for the compute, built from the addresses that the safekeepers advertise. A safekeeper's address is known
- * only while a compute is connected to that safekeeper. An unknown address is guessed as `host name:port` if all known addresses have that
- * form and use the same port. Otherwise the value has a placeholder for a person to fill in.
+ * Builds the value of the compute's setting `neon.safekeepers`.
+ *
+ * The operator learns a safekeeper's advertised address only while a compute is connected to that safekeeper, so some addresses may be
+ * unknown. If all known addresses are the safekeeper's host name plus one common port, the unknown ones are assumed to follow that pattern.
+ * Otherwise they become placeholders for a person to fill in.
  */
 export function computeList(
   ids: readonly SafekeeperId[],

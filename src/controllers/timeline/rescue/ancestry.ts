@@ -64,11 +64,12 @@ export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, 
 }
 
 /**
- * Works out which WAL a rescue takes away from branches. The result is stored with this timeline, where its branches' reconciles read it:
- * - `lostBranches` lists the branches whose branch point lies in WAL that this timeline's rescue gives up.
- * - `lostWith` is set if this timeline's own branch point lies in WAL that an ancestor has given up.
+ * A rescue may give up WAL that branches are built on. This function returns what the reconciles of this timeline's branches need to know
+ * about that:
+ * - `lostBranches`: the branches whose branch point is in WAL that this timeline gives up.
+ * - `lostWith`: set if this timeline's own branch point is in WAL that an ancestor has given up.
  *
- * Also requests a reconcile of each branch when the rescue ends (`isFinal` changes), or when `lostWith` changes.
+ * It also requests a reconcile of each branch when the rescue ends, or when `lostWith` changes.
  */
 export function tellBranches(
   { cluster, timeline, record }: ReconcileContext,

@@ -88,7 +88,10 @@ function newBranch(observed: Observed, input: RescueInput) {
   return newBranchAt(observed, pageserver, input, observed.rescue);
 }
 
-/** Why fewer than a majority of the members can take part. A member may be running, and yet have a replica that it cannot load. */
+/**
+ * Explains why the rescue cannot use a majority of the members. Either too few safekeepers are running, or a running one cannot load its
+ * replica.
+ */
 function whyTooFew(observed: Observed, input: RescueInput): RescueCause {
   const { replicas, members, managed } = input;
   const running = replicas.flatMap((each) => (isUnheard(each) ? [] : each.id));
@@ -99,7 +102,10 @@ function whyTooFew(observed: Observed, input: RescueInput): RescueCause {
   return restart === undefined ? inTheWay(observed, input, id) : { kind: 'ReplicaNotLoaded', restart };
 }
 
-/** Why the rescue cannot switch to the `members` that the storage controller names. Undefined if the next reconcile will switch to them. */
+/**
+ * The storage controller has moved the timeline to other `members`, and the rescue has to switch to them. Returns what prevents the switch,
+ * or undefined if the next reconcile will make it.
+ */
 function whyNotFollowed(observed: Observed, members: readonly SafekeeperId[]): RescueCause | undefined {
   const { cluster, spec, observation } = observed;
   if (spec?.members !== undefined && setKey([spec.members]) !== setKey([members]))
@@ -114,8 +120,8 @@ function whyNotFollowed(observed: Observed, members: readonly SafekeeperId[]): R
 /** The obstacle to report if a seal or a replica blocks the rescue, and a person has to move that seal or replica away. */
 export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperId): Obstacle {
   const { timeline, cluster, observation } = observed;
-  // If the safekeeper returns a status for the replica, the replica is not sealed. The pod may still report a seal, but a compute has
-  // replaced that seal since.
+  // A pod's report of a seal can be outdated, because a compute may have replaced the seal with a replica. So ignore the report if the
+  // safekeeper returns a status for the replica.
   const isSealed = observation.get(id)?.answer.kind !== 'Status' && cluster.sealOf(id, timeline) !== undefined;
   const pod = isSealed ? cluster.podOf(id) : undefined;
   const lift = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
@@ -134,9 +140,9 @@ export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperI
 }
 
 /**
- * The safekeepers whose replicas a person is advised to move away so that the rescue can go on. Usually that is only safekeeper `id`. But a
- * timeline with five members can have up to four hollow replicas (replicas that lack WAL they once had) in the way. If no compute is
- * connected, those replicas cannot change, so the advice names them all at once.
+ * The safekeepers on which a person should move the replica away, so that the rescue can go on. Usually that is only safekeeper `id`. With
+ * more than three members, several hollow replicas may block the rescue. They are all listed at once if no compute is connected, because
+ * they then cannot change.
  */
 function movedTogether(observed: Observed, { replicas, managed }: RescueInput, id: SafekeeperId): SafekeeperId[] {
   const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));
@@ -152,8 +158,8 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
 function computeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId) {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   if (status === undefined) return undefined;
-  // Do not advise stopping an elected compute while the rescue creates seeds, because that compute may still have WAL to send to them. The
-  // advice is safe if the rescue copies a survivor instead, or if the compute has connected but was never elected.
+  // While the rescue creates seeds, an elected compute may still have WAL to send to them, so nobody should be told to stop it. Stopping a
+  // compute is safe only if the rescue copies a survivor, or if the compute has connected but was never elected.
   const isOnlyGreeted = status.term === INITIAL_TERM && status.flushLsn === INVALID_LSN;
   if (rescue?.phase !== 'Copying' && !isOnlyGreeted) return undefined;
   const isGivenUp =
@@ -182,8 +188,8 @@ export function unreadStorage(
 }
 
 /**
- * Whether `fencing: Never` keeps `restore` from copying the timeline. While a compute is connected, the copy needs a fence. The result is
- * true if `restore` refused the copy at the pod's last start, and would refuse again after another restart.
+ * Whether another restart of the pod is useless because of `fencing: Never`. With that setting, `restore` refuses to copy a timeline while
+ * a compute is connected. True if `restore` refused for that reason at the pod's last start, and a compute is still connected.
  */
 export function isFenceForbidden({ cluster, record, observation }: Observed, id: SafekeeperId): boolean {
   const { failure } = cluster.repairOutlooks.of(id);

@@ -10,9 +10,9 @@ import { annotationOf } from '../decisions.ts';
 import type { ReconcileContext } from '../steps.ts';
 import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
 
-// Handles branches *in doubt*: those that may begin in WAL which was given up ("Branches" in docs/internals/rescue.md). Neon does not say
-// when a branch was created. So only a person knows whether the branch was created from the WAL that was given up, or from the WAL that
-// replaced it.
+// Handles branches *in doubt* ("Branches" in docs/internals/rescue.md). Say that a timeline gave up some WAL, and then wrote new WAL at the
+// same LSNs. A branch that begins at one of those LSNs may be built on the old WAL or on the new. Neon does not say when a branch was
+// created, so only a person knows which.
 
 /** How long a restarted pageserver may need to find a timeline's safekeepers and to read WAL again. */
 const CATCH_UP_MS = 60_000;
@@ -27,9 +27,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
-  // Read the person's decision from the annotation. Unlike other decisions, this one is never marked as handled. A restarted operator may
-  // load stored state from before the decision, and must then apply the decision again, which does no harm. The annotation cannot decide a
-  // later doubt about the same branch, because each doubt has its own id.
+  // A person decides about the branch with an annotation. Unlike other decisions, this one is never marked as handled, because a restarted
+  // operator may load older state and have to apply the decision again. Leaving it in force is safe: applying it twice does no harm, and it
+  // names this doubt's id, so it cannot decide a later doubt.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
     return askAbout(
@@ -89,12 +89,14 @@ function findDoubt(context: ReconcileContext) {
 }
 
 /**
- * Classifies why a branch is in doubt, in order to choose its message from `DOUBTS`. `owner` is the timeline with which the operator has
- * stored the doubt, usually an ancestor of the branch. `id` is the doubt's id, which is the id of a rescue if that rescue caused the doubt.
- * - `UnseenAncestor`: the branch's ancestor is on no safekeeper, so the doubt is stored with the branch itself.
- * - `Compute`: the doubt comes from a rescue that made `owner` usable again.
- * - `Shards`: the doubt comes from a rescue that retired `owner`.
- * - `Fork`: any other doubt.
+ * Why a branch is in doubt. The result selects the message in `DOUBTS`:
+ * - `UnseenAncestor`: no safekeeper has the branch's ancestor.
+ * - `Compute`: a rescue made the ancestor usable again, and raised the doubt.
+ * - `Shards`: a rescue retired the ancestor, and raised the doubt.
+ * - `Fork`: any other reason.
+ *
+ * `owner` is the timeline whose record holds the doubt: an ancestor, or for `UnseenAncestor` the branch itself. A doubt that a rescue
+ * raised has that rescue's `id`.
  */
 function kindOfDoubt(owner: TimelineRecord, branch: TimelineId, id: string): BranchDoubt {
   if (owner.name.timelineId === branch) return 'UnseenAncestor';

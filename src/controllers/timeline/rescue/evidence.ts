@@ -68,8 +68,8 @@ export async function findLastingTombstones(
   const ask = async (id: SafekeeperId) => {
     const handle = cluster.safekeepers.get(id);
     if (handle === undefined || timeoutOf(cluster.inventory, id) !== undefined) return false;
-    // A restart may upgrade Neon, so a cached "this safekeeper runs an old Neon" is valid only until the safekeeper restarts. Read the
-    // safekeeper's start time to detect that. A cached "new Neon" needs no such check.
+    // A safekeeper that ran an old Neon at the last test may have been upgraded since. An upgrade needs a restart, so use the cached result
+    // only if the safekeeper's start time is unchanged. A safekeeper that already ran a new Neon needs no such check.
     const wasLasting = (await tombstones.get(handle.client)?.isLasting) !== false;
     const process = wasLasting ? await readProcess(handle, signal) : undefined;
     const known = tombstones.get(handle.client);
@@ -147,9 +147,8 @@ export async function findRemoteWal(
 }
 
 /**
- * Selects the replicas that `findRemoteWal` may use to search remote storage for more WAL. They serve two purposes:
- * - The search begins where their WAL ends, or at the pageserver's `position` if that is higher.
- * - The safekeeper of one of them reads remote storage for the operator.
+ * Selects the replicas on which `findRemoteWal` bases its search for more WAL in remote storage. The search begins at the end of their WAL,
+ * or at the pageserver's `position` if that is higher. One of their safekeepers does the reading of remote storage.
  */
 function replicasForSearch({ observation, record, rescue }: Observed, position: Lsn): Holder[] {
   const { baseline } = record.positions;
@@ -159,16 +158,16 @@ function replicasForSearch({ observation, record, rescue }: Observed, position: 
     differsFromPageserver(status) ||
     (baseline !== undefined && hasWal(status) && relate(baseline, status).kind === 'Other');
   const fitting = answersOf(observation).filter(({ status }) => !isOther(status));
-  // If the rescue has created seeds in order to search remote storage (the phase `Probing`), search only through those seeds. An older
-  // replica may have a segment on its own disk, and its safekeeper would then read that file instead of the one in remote storage.
+  // In the phase `Probing`, the rescue has created seeds for this search, so use only those. An older replica is unsuitable: if it has a
+  // segment on disk, its safekeeper reads that file instead of the one in remote storage.
   const start = { lsn: position, relayUntilLsn: undefined };
   const seeds = rescue?.phase === 'Probing' ? fitting.filter(({ status }) => isSeed(status, start)) : [];
   return seeds.length > 0 ? seeds : fitting;
 }
 
 /**
- * The LSN up to which the safekeepers say that they have uploaded WAL (`backup_lsn`). Undefined unless it is a segment boundary after
- * `end`. Safekeepers tell each other this LSN, so it also covers the uploads of a safekeeper whose disk is lost.
+ * The LSN up to which the safekeepers say that they have uploaded WAL (`backup_lsn`). They share this LSN with each other, so it includes
+ * the uploads of a safekeeper that has since lost its disk. Undefined unless the LSN is higher than `end` and lies on a segment boundary.
  */
 function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigint): Lsn | undefined {
   const announced = replicas.map(({ status }) => status.backupLsn ?? INVALID_LSN).reduce(maxLsn);
@@ -176,14 +175,14 @@ function announcedEnd(replicas: readonly Holder[], end: Lsn, segmentBytes: bigin
 }
 
 /**
- * Decides whether a rescue's plan may use the WAL that remote storage has between the pageserver's `position` and `endLsn`. Returns
- * `endLsn` as `remoteLsn` if so, and as `unusedRemoteLsn` if not.
+ * Remote storage may have WAL that the pageserver has not read, from `position` to `endLsn`. A rescue may use that WAL only if it continues
+ * the pageserver's history. So remote storage and the pageserver must have the same last commit before `position`. If they do, `endLsn` is
+ * returned as `remoteLsn`. If the commit differs or cannot be found, `endLsn` is returned as `unusedRemoteLsn`.
  *
- * The WAL must have the same history as the pageserver. So it is rejected if the last commit before `position` differs between remote
- * storage and the pageserver, or cannot be found.
- *
- * The WAL is accepted without that comparison once the rescue is under way. It is also accepted, and compared later by the rescue, if a
- * request fails or the given replica begins at or after `position`. A safekeeper cannot read WAL from before its replica's start.
+ * The WAL is accepted without the comparison in these cases:
+ * - The rescue is already under way.
+ * - A request fails. The rescue makes the comparison later.
+ * - The given replica begins at or after `position`, so its safekeeper cannot read the earlier WAL. Here too, the rescue compares later.
  */
 async function withoutUnproven(
   observed: Observed,
@@ -205,8 +204,9 @@ async function withoutUnproven(
 }
 
 /**
- * The number of the first segment after `end` that has a gap, at which a pageserver would stop. Infinity if there is none. A gap arises
- * when a rescue or a compute creates the timeline again in the middle of a segment, which leaves zeros before the new start.
+ * Finds the first segment after `end` that a pageserver could not read through, and returns its number, or Infinity if there is none. Such
+ * a segment arises when a rescue or a compute creates the timeline again in the middle of a segment: the part before the new start is all
+ * zeros.
  */
 function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
   const { startLsn = INVALID_LSN } = history ?? {};
