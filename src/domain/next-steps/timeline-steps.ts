@@ -28,7 +28,10 @@ export type RepairCause = { readonly id: SafekeeperId } & (
         | 'RestartPaused'
         | 'RestartDue';
     }
-  /** Commits would stop during the restart, because `member` gets no WAL. `hasCompute`: a compute is connected to that member. */
+  /**
+   * Restarting the pod would stop commits, because another member (`member`) gets no WAL. `hasCompute` says whether a compute is at least
+   * connected to that member.
+   */
   | { readonly kind: 'MemberGetsNoWal'; readonly member: SafekeeperId; readonly hasCompute: boolean }
   /** `obstacle` forbids the operator to restart the pod. */
   | { readonly kind: 'RestartBlocked'; readonly obstacle: Refusal }

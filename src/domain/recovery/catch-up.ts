@@ -11,8 +11,8 @@ import type { RecoveryIntent } from './recovery-intent.ts';
 /** The lag above which a witness counts as far behind. Witnesses that keep up with the compute lag by less, even under load. */
 const FAR_BEHIND_BYTES = 1024n * 1024n;
 /**
- * The longest time that a recovery delays the fence so that a lagging witness can catch up. Without the delay, commits could stall until
- * the next WAL record. Postgres writes a record by itself every 15 s, so a longer delay would gain nothing.
+ * The longest time that a recovery delays the fence so that a lagging witness can catch up. A fence during such a lag can stall commits
+ * until Postgres writes its next WAL record. Postgres writes one by itself every 15 s, so a longer delay would cost more than the stall.
  */
 const WAIT_MAX_MS = 15_000;
 /**

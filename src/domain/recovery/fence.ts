@@ -67,10 +67,11 @@ export function isElectionUnderWay(replicas: readonly Answered[]): boolean {
 /**
  * Whether a copy may begin, now that the members' term has been raised (the fence). The raised term makes the compute hold an election,
  * which changes the donor's term and would break a running copy. So the copy waits for the election, for at most `SETTLE_MAX_MS`. Safety
- * does not depend on this wait. There is no wait if the compute needs the new replica for a majority, because the election can then succeed
- * only after the copy.
+ * does not depend on this wait.
  *
- * `sinceMs` is the time since the fence. `interrupts` says whether the fence has restarted a walproposer.
+ * If the compute needs the new replica for a majority, the election can succeed only after the copy. The copy then waits only for the
+ * walproposer to reconnect (`COMPUTE_RESTART_MS`), and not at all unless the fence has restarted one (`interrupts`). `sinceMs` is the time
+ * since the fence.
  */
 export function isSettled(
   replicas: readonly Answered[],

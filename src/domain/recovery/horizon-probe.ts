@@ -40,9 +40,11 @@ export function loweredHorizon({ peerHorizonLsn, walSegmentSize }: Horizon): Lsn
 }
 
 /**
- * Marks a `peer_horizon_lsn` that comes from a history that was given up, so that the operator ignores the value from now on. The value is
- * rounded up to the next number that leaves `VOID_REMAINDER` when divided by 8: 0/400 becomes 0/402. Lowering the value instead would not
- * last, because the storage broker and computes always spread the highest value.
+ * Marks a `peer_horizon_lsn` as invalid, so that the operator ignores it. This is needed after a rescue, when the value may still point
+ * into WAL that was given up.
+ *
+ * The mark is a remainder of 2 modulo 8, which no end of a WAL record has: 0/400 becomes 0/402. The value is rounded up because a lower one
+ * would not last. The storage broker and computes always spread the highest value.
  */
 export function voidedHorizon(horizonLsn: Lsn): Lsn {
   return lsn(horizonLsn + ((ALIGNMENT + VOID_REMAINDER - (horizonLsn % ALIGNMENT)) % ALIGNMENT));
@@ -53,12 +55,11 @@ export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peer
 }
 
 /**
- * A replica's `peer_horizon_lsn`, corrected for the operator's own changes to it. The operator needs the corrected value to recognize a
- * rolled-back disk.
- * - A value that the operator has marked as invalid becomes 0.
- * - A value that the operator has lowered, to test that the compute is alive, becomes the original value minus 1. Waiting for the compute
- *   to restore the value would not do, because the compute may be dead. Subtracting 1 keeps the value odd, so that `isProbed` still
- *   recognizes the test.
+ * A replica's `peer_horizon_lsn`, for use in the check for rolled-back disks. The operator sometimes changes that LSN itself, which would
+ * mislead the check. So two kinds of value are corrected:
+ * - A value that was marked as invalid becomes 0.
+ * - A value that was lowered to test whether the compute is alive. A dead compute never raises it again, so the original value is computed
+ *   here. The result is the original minus 1, because `isProbed` recognizes a running test by an odd value.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;

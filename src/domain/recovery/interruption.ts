@@ -7,8 +7,8 @@ import { unmovedForMs } from './recovery-memory.ts';
 import { gracePeriodOf, lostForMs, RECHECK_MS } from './recovery-rules.ts';
 import type { Replica, Witness } from '../replicas/replica-state.ts';
 
-// Decides when a fence may restart a connected compute's walproposer. Every recovery has a fence, because commits could
-// be lost without one.
+// Before each copy, a recovery raises the members' term (the fence), because commits could otherwise be lost. The fence restarts the
+// walproposer of a connected compute. This file decides when that interruption is allowed.
 
 const ELECTION_RECHECK_MS = 1_000;
 
@@ -57,9 +57,9 @@ function idleness(input: PlanInput, lost: Replica): Plan | undefined {
  */
 function election({ memory, policy, nowMs }: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
   if (!isElectionUnderWay(witnesses)) return undefined;
-  // Measure how long the election has lasted, so that the fence is not delayed forever. `electionSinceMs` is unset if the compute has won,
-  // but writes only to hollow replicas. To the intact replicas, that election still seems to be running. In that case, measure from the
-  // last time that an intact replica's WAL grew.
+  // Measure how long the election has lasted, so that the fence is not delayed forever. There is one special case: a compute has won, but
+  // writes only to hollow replicas. The intact replicas then still show an election, although `electionSinceMs` is unset. In that case,
+  // count the time since an intact replica last got WAL.
   const waitedMs =
     memory.electionSinceMs === undefined
       ? Math.min(...witnesses.map(({ id }) => unmovedForMs(memory, id, nowMs)))

@@ -140,8 +140,8 @@ export interface Refill {
   /** Whether an election is running, but has lasted so long that the plan no longer waits for it. */
   readonly duringElection: boolean;
   /**
-   * What to send to an empty replica that lacks the membership configuration, so that it can vote and receive WAL. Undefined until sending
-   * it is safe: every other member must have WAL from a compute that was elected after the members' term was raised.
+   * The membership configuration and term to send to the empty replica, so that it can vote and receive WAL. Set only once that is safe:
+   * after the fence, a compute must have been elected, and must have written WAL to every other member.
    */
   readonly admits: Admission | undefined;
   readonly message: string;
@@ -251,8 +251,8 @@ export function blocked(
 export function describePlan(plan: Extract<Plan, { kind: 'Wait' | 'Blocked' }>, timeline?: TenantTimelineId): string {
   const { reason, cause } = plan;
   if (cause === undefined) return plan.message;
-  // Without a SafekeeperTimeline it is unknown which options a rescue needs. So always advise the command `rescue` without options. That
-  // command then prints the options that are missing.
+  // If a rescue is needed, advise the command `rescue` without options. Which options it needs cannot be known without a
+  // SafekeeperTimeline, and the command itself prints those that are missing.
   const { advice = [] } = nextStepOf({ reason, cause, hasObject: true, isRescuable: true });
   return `${plan.message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
 }

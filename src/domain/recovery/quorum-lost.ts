@@ -55,8 +55,8 @@ export function planWithoutDonor(
     );
   const ids = replicas.map(({ id }) => id);
   const usable = witnessesOf(replicas);
-  // Judge the replicas again, ignoring the positions at which the operator saw them earlier. A replica whose only fault is that it was
-  // rolled back then counts as intact.
+  // Find the replicas that are intact, or whose only fault is that they were rolled back. To do so, judge the replicas again without their
+  // stored positions.
   const older = witnessesOf(judgeReplicas(ids, observation, new Map(), evidence));
   if (older.length === replicas.length) {
     const isReplaced = baseline?.replacedBytes !== undefined;

@@ -84,8 +84,8 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (gone !== undefined) return discarded(`safekeeper ${gone} is no longer reachable with an intact replica`);
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
-  // Count only the members that were already intact when the copy was planned. A replica to which a compute is still sending lost WAL may
-  // look intact here. The planning could tell the difference by a stored commit position, which this function does not have.
+  // Count only the members that were already intact when the copy was planned. A hollow replica can look intact here while a compute is
+  // still sending it the missing WAL. Only the planning can tell, because it remembers the commit position of the previous read.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
   // Check that enough members have the raised term to lock out computes of older terms:
   // - Normally, so many intact replicas must have the term that every majority includes one of them, such as 2 of 3. A compute of an older
@@ -137,8 +137,8 @@ export function verifyReplica(
 }
 
 /**
- * Whether the replica contains WAL that a person has decided to give up. Such a replica can look intact and have the longest WAL, but must
- * not become the donor of a forced copy. The check is skipped for replicas that were witnesses when the copy was planned.
+ * Whether the replica has a history that a person has given up by forcing the copy. Such a replica was unusable when the copy was planned,
+ * but it can look intact at the final read, and may have the longest WAL. It must not become the donor.
  */
 function isGivenUp({ forced, raised, witnesses }: RecoveryIntent, { baseline }: Recheck, { id, status }: Witness) {
   const wasHollow = raised.includes(id) && !witnesses.includes(id);

@@ -33,8 +33,9 @@ export interface RecoveryIntent {
   /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/recovery.md). */
   readonly forced: boolean;
   /**
-   * Set if the copy is made without raising the members' term. `fence.term` is then just a term that all intact replicas have already. It
-   * cancels no vote or acknowledgement of a lost replica, so another copy must not reuse it as its fence.
+   * Set for a copy without a fence. `restore` makes such a copy when the quorum is lost but a compute still streams to the last intact
+   * replica (see unfenced-copy.ts). No term is raised then, and `fence.term` is only a term that the intact replicas have already. So a
+   * later copy must not reuse `fence` as if it were a real fence.
    */
   readonly isUnfenced?: true;
 }

@@ -75,9 +75,8 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
-  // If any member's response has changed, discard the proofs that the compute is alive (`heard`). They serve to show that the last intact
-  // replica has all commits (see unfenced-copy.ts). That may no longer be true, because the changed member may have acknowledged further
-  // commits.
+  // A copy without a fence needs proof that the last intact replica has all commits (`heard`, see unfenced-copy.ts). Discard that proof if
+  // any member's response has changed, because that member may have acknowledged further commits.
   if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
     for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {

@@ -140,8 +140,8 @@ function followNeon({ baseline, ingested, decisions, ownRecipient }: PlanInput, 
   if (ownRecipient !== undefined && isSurvivorDecision(decisions.forced) && baseline?.rescue !== undefined)
     return baseline;
   const followed = followConflict(withConflictEnds(baseline, statuses), statuses, ingested);
-  // Look for commits that were lost before the baseline was first stored (`withEarlierLoss`). Skip this while the pageserver's position is
-  // unknown: such a loss blocks the timeline until a rescue, and a rescue cannot run without that position.
+  // An old disk that returns can show that commits were lost before the operator first saw the timeline. Look for such a loss only if the
+  // pageserver's position is known. A loss blocks the timeline until a rescue, and a rescue cannot run without that position.
   return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
@@ -150,8 +150,8 @@ function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Re
 }
 
 /**
- * Determines the state of each member's replica. A replica that was rolled back counts as intact again once it has caught up. But it stays
- * hollow for as long as another replica is lost and has to be copied.
+ * Determines the state of each member's replica. A replica that was rolled back is hollow. It counts as intact again once it has caught up
+ * and no other replica is lost.
  */
 function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const { recorded, evidence, baseline } = input;
@@ -257,8 +257,9 @@ function planRestart(
 }
 
 /**
- * Plans a copy without a fence, that is, without raising the members' term. Only a stopped safekeeper makes such a copy, of its own lost
- * replica (see unfenced-copy.ts). Undefined if such a copy is not allowed.
+ * Plans how `restore` gets a lost replica back when the quorum is lost, but a compute still streams to the last intact replica. `restore`
+ * may then copy that replica without raising the members' term, that is, without a fence (see unfenced-copy.ts). Undefined in any other
+ * situation, or if the copy is not safe.
  */
 function planWithoutFence(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const own = replicas.find(({ id, state }) => id === input.ownRecipient && state === 'Lost');
@@ -374,8 +375,8 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
 }
 
 /**
- * Whether the quorum is lost. During a rescue, unreachable members count as lost too, because the rescue has given them
- * up.
+ * Whether the quorum is lost. Normally an unreachable member may still return with an intact replica. But while a rescue copies its
+ * survivor, such a member counts as lost, because the rescue has given it up.
  */
 function hasNoQuorum(input: PlanInput, members: Members, replicas: readonly Replica[]): boolean {
   return (

@@ -77,8 +77,8 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
 }
 
 /**
- * Delays the copy to a successor until the replaced safekeeper has been unreachable for `unknownTimeout`. Otherwise a
- * mere restart could be mistaken for the loss of that safekeeper.
+ * When `spec.replace` replaces a safekeeper, delays the copy to its successor until the old safekeeper has been unreachable for
+ * `unknownTimeout`. Otherwise a safekeeper that is merely restarting could be taken to be gone for good.
  */
 export function silence(input: PlanInput, { former = [] }: Members, lost: Replica): Plan | undefined {
   const { memory, observation, nowMs, policy, sources } = input;
@@ -98,13 +98,13 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Time in ms until a hollow replica that has caught up counts as intact again. Usually such a replica is hollow because its position went
- * back: its disk was lost, and `restore` refilled it before the operator noticed. The result is:
- * - Infinity while the replica's WAL or term is less advanced than the witnesses'. Also Infinity while there are too few witnesses for a
- *   safe copy, unless a rescue is copying one of them.
- * - 0 if a fence has already cancelled the acknowledgements of the lost replica. The sign of that is a new fence's term on this replica and
- *   on all witnesses, as after the refill of an idle timeline.
- * - Otherwise the rest of one grace period, during which the replica must keep responding with the same membership generation.
+ * Time in ms until a hollow replica that has caught up counts as intact again. Typically the replica's disk was lost, and `restore`
+ * refilled it before the operator noticed. The operator then sees only that the replica's position went back. The result is:
+ * - Normally, the rest of one grace period. During that time the replica must keep responding with the same membership generation.
+ * - 0 if this replica and all witnesses have the term of a new fence, as after the refill of an idle timeline. That fence has cancelled the
+ *   acknowledgements from before the loss.
+ * - Infinity while the replica's WAL or term is less advanced than the witnesses'.
+ * - Infinity while there are too few witnesses for a safe copy, unless a rescue is copying one of them.
  */
 export function probationMs(
   input: PlanInput,
@@ -186,9 +186,9 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
 }
 
 /**
- * Waits for a restart of the safekeeper that should receive the copy, if a rescue has removed its replica. Until it restarts, that
- * safekeeper regards the timeline as deleted and refuses every copy, so each attempt would raise the members' term for nothing. An ordinary
- * recovery meets such a safekeeper only if somebody deleted the SafekeeperTimeline in the middle of a rescue.
+ * Delays the copy until the recipient is restarted, if the recipient has a tombstone from a rescue. This happens if a rescue has removed
+ * the recipient's replica, and somebody then deleted the SafekeeperTimeline before the rescue ended. Until it restarts, the safekeeper
+ * regards the timeline as deleted and refuses every copy. Each attempt would raise the members' term for nothing.
  */
 export function tombstone({ observation, nowMs }: PlanInput, { id }: Replica): Plan | undefined {
   const answer = observation.get(id)?.answer;

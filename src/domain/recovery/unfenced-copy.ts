@@ -16,22 +16,22 @@ import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
 const LEVEL_MS = 2_000;
 const HEARTBEAT_TIMEOUT_MS = 5_000;
 /**
- * The timeout of the first test whether the compute is alive. It is short, because other timelines wait meanwhile. After a failed test, the
- * longer `HEARTBEAT_TIMEOUT_MS` applies.
+ * How long the operator waits for a sign of life from the compute at the first attempt. The time is short, because other timelines wait
+ * meanwhile. After a failed attempt, the longer `HEARTBEAT_TIMEOUT_MS` applies.
  */
 const FIRST_PROBE_MS = 1_200;
 /**
- * After this many failed tests in a row, the compute counts as dead. A test lowers `peer_horizon_lsn` and waits for the compute to
- * raise that LSN again. If the storage broker raises the LSN first, the test proves nothing and is repeated. Without this limit the
- * repetitions might never end.
+ * After this many failed tests in a row, the compute counts as dead. A test whether the compute is alive can end without a result, because
+ * the storage broker interferes (see horizon-probe.ts). The test is then repeated, and without a limit that might never end.
  */
 const FAILED_PROBES_MAX = 5;
 const PROBE_RECHECK_MS = 200;
 const TURN_RECHECK_MS = 500;
 
 /**
- * Decides whether a stopped safekeeper may copy the last intact replica although the quorum is lost, and without raising the members' term.
- * Returns `Copy` if it may, a plan to wait if it may soon, and otherwise undefined.
+ * Decides whether `restore` may copy the last intact replica of a timeline whose quorum is lost, while a compute streams to that replica.
+ * Such a copy is made without raising the members' term. Returns `Copy` if the copy is safe, a plan to wait if it may become safe soon, and
+ * otherwise undefined.
  */
 export function planUnfencedCopy(
   input: PlanInput,
@@ -56,10 +56,9 @@ export function planUnfencedCopy(
     return wait('WaitingForWitnesses', nowMs + TURN_RECHECK_MS, message);
   }
   if (unproven.length === 0) {
-    // Copy only if every remaining replica has the whole history that the operator has stored (`baseline`), and shows no sign of
-    // overwritten commits. A compute that started on outdated replicas may have overwritten commits that are newer than the stored history
-    // (see `Baseline.owedLsn`). A mere suspicion forbids the copy: only the pageserver could dispel it, and `restore` cannot ask the
-    // pageserver.
+    // The compute may have started on outdated replicas, and overwritten commits. So copy only if every remaining replica has the whole
+    // stored history (`baseline`), and shows no sign that later commits were overwritten. A mere suspicion forbids the copy, because only
+    // the pageserver could clear it up, and `restore` cannot ask the pageserver.
     const hasAll = ({ status }: Witness) =>
       baseline === undefined ||
       (relate(baseline, status).kind === 'Extension' && unseenForkOf(baseline, status) === undefined);

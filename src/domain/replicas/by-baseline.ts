@@ -84,8 +84,9 @@ export function extendBaseline(
   replicas: readonly Replica[],
   wallTimeMs: number,
 ): { readonly baseline: Baseline | undefined; readonly replicas: readonly Replica[] } {
-  // If Neon has switched to a new history and thereby lost commits (`replacedBytes`), the replicas of the new history count as hollow until
-  // a person accepts the loss. Add their commits to the baseline all the same, so that a later loss of these commits is noticed too.
+  // Normally only intact replicas extend the baseline. But when Neon has switched to a new history and lost commits (`replacedBytes`), the
+  // replicas of the new history count as hollow until a person accepts the loss. Add their commits too, so that the operator notices if
+  // these are lost later.
   const isFollowed = (log: Log) =>
     known?.replacedBytes !== undefined && hasWal(log) && relate(known, log).kind === 'Extension';
   const logs = replicas.flatMap(({ state, status }) =>

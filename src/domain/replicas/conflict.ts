@@ -31,13 +31,13 @@ const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
  * Looks for a new conflict: two different histories were committed, and nobody has chosen between them yet. If there is one, returns the
  * baseline, cut back to the LSN at which the two diverge.
  *
- * Two kinds of replica that diverge are normally just hollow, and no conflict:
- * - A replica that contradicts the baseline in a later term, while there are too few witnesses for a repair (`mayRepair` is false). No
- *   repair can overwrite its commits then.
- * - Any replica, once the timeline has switched from an old history to a new one (`replacedBytes`).
+ * In two situations, a replica with another history is only treated as hollow:
+ * - The replica contradicts the baseline in a later term, and there are too few witnesses for a repair (`mayRepair` is false). So no repair
+ *   can overwrite the replica's commits.
+ * - The timeline has already switched from an old history to a new one (`replacedBytes`).
  *
- * Even these are a conflict if the pageserver seems to have read their history: its position is at the end of their WAL, and before the end
- * of the baseline. That can happen after a switch too, because a crash can take the pageserver back to the old history.
+ * But even then it is a conflict if the pageserver seems to have read that replica's history. The sign is that the pageserver stands at the
+ * end of the replica's WAL, before the end of the baseline. After a switch, a crash can take the pageserver back to the old history.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -83,8 +83,8 @@ function conflictWithPageserver(
 }
 
 /**
- * Estimates where the pageserver's history diverges from the replica's, if the pageserver has different WAL at the LSN of one of the
- * replica's commits. The exact point is unknown, so the estimate is the LSN at which that commit's term began.
+ * Estimates where a replica and the pageserver diverge, after a comparison of one commit has shown that they have different WAL. The exact
+ * point is unknown. The estimate is the start of the term that wrote that commit on the replica.
  */
 function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undefined {
   const { lsn: commitLsn = known.endLsn } = log.sharedCommit ?? {};
@@ -99,9 +99,9 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 }
 
 /**
- * Estimates where the pageserver's history diverges from a replica's (`log`), assuming that the two differ. The estimate is the start of
- * the term in which the replica's WAL at the pageserver's position (`ingestedLsn`) was written. This may even be the replica's first term,
- * because a compute may have created the timeline again without the operator noticing.
+ * Estimates where a replica (`log`) and the pageserver diverge, for a caller that suspects them of having different histories. The function
+ * finds the term that wrote the replica's WAL at the pageserver's position (`ingestedLsn`), and returns the start of that term. Even the
+ * replica's first term is possible, because a compute may have created the timeline again without the operator noticing.
  *
  * Undefined if no term begins before `ingestedLsn`, or if the replica has no commits after `ingestedLsn`.
  */
@@ -139,11 +139,11 @@ export function mayFollowAnother(survivor: Log, logs: readonly Log[], ingested: 
 }
 
 /**
- * The point at which a replica's WAL (`log`) diverges from the baseline (`known`). Undefined if the replica may have diverged before the
- * few terms that the baseline stores.
+ * Finds the LSN at which a replica (`log`) left the stored history (`known`). The caller has already found that the two contradict each
+ * other. The baseline stores only the last few terms, so the result is undefined if the replica may have left before those terms.
  *
- * A replica whose WAL begins later than the baseline diverges at its own start. It is compared first with `fitting`, the replicas that
- * agree with the baseline, because they have all terms and may have later commits.
+ * If a compute has begun the timeline again on this replica, the two diverge where the replica's WAL begins. In that case, the replicas
+ * that agree with the baseline (`fitting`) are tried before the baseline itself, because they know all terms and may have later commits.
  */
 function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Log): Fork | undefined {
   if (known === undefined) return undefined;
@@ -156,12 +156,11 @@ function exactFork(known: Baseline | undefined, fitting: readonly Log[], log: Lo
 }
 
 /**
- * Whether a person's last choice between two histories, made at `decidedLsn`, also settles the conflict at `fork.lsn`.
- * - A conflict before `decidedLsn` is settled, and a conflict after it is not.
- * - A conflict exactly at `decidedLsn` is settled, unless both histories were written after the choice, by two newly elected computes. Such
- *   histories both continue the baseline, in later terms.
+ * Whether a person has already decided this conflict. When a person chooses a history, the baseline stores the LSN of that choice
+ * (`decidedLsn`). Histories that diverge before that LSN are covered by the choice, and those that diverge after it are not.
  *
- * `isExposed` is true if one of the two histories contradicts the baseline.
+ * Histories that diverge exactly there are covered too, unless both were written after the choice, by two newly elected computes. Both then
+ * continue the baseline in later terms. `isExposed` rules that out: it says that one of the two contradicts the baseline.
  */
 function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
   if (known?.decidedLsn === undefined) return false;
@@ -174,8 +173,8 @@ function cutBack(
   { lsn: endLsn, own, other, fingerprint }: Fork,
   logs: readonly [Log, ...Log[]],
 ): Baseline {
-  // If the first log begins only at `endLsn`, where the histories diverge, its term history lacks the earlier terms. Take those terms from
-  // the baseline.
+  // Keep the terms from before the histories diverge (`endLsn`). They normally come from the first replica in `logs`. But if that replica
+  // was created again at `endLsn`, it knows no earlier terms, so take them from the baseline.
   const terms = beginsLater(logs[0], known)
     ? known.terms.filter((each) => each.lsn < endLsn)
     : baselineFrom({ ...logs[0], commitLsn: endLsn }, 0).terms;
@@ -193,11 +192,11 @@ function cutBack(
 }
 
 /**
- * Whether a replica (`log`) has commits that conflict with the baseline (`known`), and that Neon's own rules would discard. Neon prefers
- * the baseline in two cases:
- * - Where the two diverge, the baseline's WAL has the later term.
- * - In an election, a replica with the baseline's WAL would count as more advanced than this replica.
- * The result is false if a person has already given up the conflicting commits.
+ * Whether a replica (`log`) has commits of another history, which would lose against the stored history (`known`) by Neon's own rules. The
+ * replica's history loses in either of these cases:
+ * - Where the two histories diverge, the replica's has the older term.
+ * - In an election, the replica would count as less advanced than one with the stored history.
+ * The result is false if a person has already given up the replica's commits.
  */
 export function hasOverruledCommits(known: Baseline, log: Log): boolean {
   if (beginsLater(log, known) || beginsEarlier(log, known)) return false;
@@ -210,9 +209,8 @@ export function hasOverruledCommits(known: Baseline, log: Log): boolean {
 }
 
 /**
- * For a timeline with two conflicting histories, updates the stored LSN at which the commits of each history end. A compute may have
- * committed more since the conflict was found. Storing the new ends lets a rescue's plan state the full loss, even if the replicas with
- * those commits are lost later.
+ * Updates where each of two conflicting histories ends. A compute may go on committing after the conflict was found. The baseline stores
+ * the new ends, so that a rescue's plan can state the full loss even if the replicas with those commits are lost later.
  */
 export function withConflictEnds(known: Baseline | undefined, logs: readonly ReplicaStatus[]): Baseline | undefined {
   if (known?.conflict === undefined) return known;
@@ -281,9 +279,9 @@ export function proposeHistory(
 }
 
 /**
- * The baseline's terms, without the made-up term that {@link proposeHistory} may have added. A rescue derives the term of its seeds from
- * these terms. The made-up term would put the seeds above the term of a compute that is still running, and so restart that compute's
- * walproposer.
+ * The baseline's terms in which WAL was really written. When a rescue's plan can choose neither of two histories, it puts a made-up term
+ * into the baseline (see {@link proposeHistory}). That term must not be used to choose the term of the seeds. The seeds would get a higher
+ * term than a compute that is still running, which would restart that compute's walproposer.
  */
 export function realTermsOf(known: Baseline | undefined): Term[] {
   const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;
@@ -291,7 +289,8 @@ export function realTermsOf(known: Baseline | undefined): Term[] {
 }
 
 /**
- * The LSN at which two histories diverge, for as long as the pageserver might have either of them. Undefined except in these two cases:
+ * If the timeline has two histories and it is unknown which of them the pageserver has, returns the LSN at which they diverge. That is so
+ * in two cases:
  * - The conflict between the two histories is still unresolved.
  * - A rescue's plan could choose neither history, and so trusts no replica (see {@link proposeHistory}).
  */
@@ -315,8 +314,8 @@ function sidesOf({ conflict = [], endLsn: forkLsn, fingerprint }: Baseline, logs
   return conflict.map(({ term, lsn: firstLsn }, at) => {
     const own = logs
       .filter((each) => each.commitLsn > forkLsn && writerAt(each.termHistory ?? [], forkLsn)?.term === term)
-      // If both histories were written in the same term, tell them apart by the baseline's fingerprint. The fingerprint always belongs to
-      // the second history in `conflict`.
+      // Two conflicting histories can have the same term. Tell them apart by the baseline's fingerprint then: a replica that matches it has
+      // the second history in `conflict`, and a replica that contradicts it has the first.
       .filter((each) => !areTwins || continuityOf(fingerprint, each.fingerprints) === (at === 0 ? 'No' : 'Yes'));
     const [log] = own.sort((a, b) => Number(b.commitLsn - a.commitLsn));
     return { log, endLsn: maxLsn(firstLsn, log?.compute === 'None' ? log.commitLsn : INVALID_LSN) };

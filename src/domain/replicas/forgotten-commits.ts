@@ -17,9 +17,9 @@ import type { Replica } from './replica-state.ts';
 // reaches that LSN. The baseline itself cannot be extended to the owed LSN, because the terms of the missing WAL are unknown.
 
 /**
- * Finds an LSN that is known to be committed, although it lies after the end of every replica and of the stored history (the *owed* LSN).
- * It comes from the pageserver's position, or from a safekeeper's `peer_horizon_lsn`. Undefined while the timeline has a quorum,
- * and while the stored history has a conflict, or has been replaced by another history.
+ * Looks for commits that are missing from every replica and from the baseline, and returns their end (the *owed* LSN). The pageserver's
+ * position or a safekeeper's `peer_horizon_lsn` can show such commits. The search is skipped if the timeline has a quorum, has two
+ * conflicting histories, or has switched to a new history.
  */
 export function findOwedLsn(
   { baseline, ingested, hasPageservers = false }: Pick<PlanInput, 'baseline' | 'ingested' | 'hasPageservers'>,
@@ -28,12 +28,13 @@ export function findOwedLsn(
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
   const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
-  // Take the furthest commit that is shown by the pageserver's position, or by the safekeepers' own reports (`told`). If the pageserver's
-  // position is unknown, it matters why:
-  // - `spec.pageservers` is not set. Ignore the safekeepers' reports. They would keep the replicas hollow until a rescue, and no rescue can
-  //   run without that setting.
-  // - The pageserver has not responded yet. Use the safekeepers' reports. A waiting compute starts as soon as the pageserver is back, and
-  //   could overwrite the lost commits before the operator has read the pageserver's position.
+  // Find the furthest known commit. It comes from the pageserver's position, or from what the safekeepers report (`told`).
+  //
+  // Without `spec.pageservers`, ignore the safekeepers' reports. A loss that they show would keep the replicas hollow until a rescue, and
+  // no rescue can run without that setting.
+  //
+  // If the pageserver merely has not responded yet, do use the reports. A waiting compute starts as soon as the pageserver is back, and
+  // could overwrite the lost commits before the operator has read the pageserver's position.
   const shown = ingested === undefined && !hasPageservers ? [] : [ingested?.highestLsn ?? INVALID_LSN, ...told];
   const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
@@ -51,18 +52,18 @@ export function knownCommit({ commitLsn, peerHorizonLsn, compute }: ReplicaStatu
 }
 
 /**
- * Updates the baseline's `owedLsn`: a committed LSN that no replica is known to reach. `shownLsn` is such an LSN. It is stored only if some
- * member reports no replica, for example because it is unreachable. When that member returns, the operator can then check whether it has
- * the missing commits.
+ * Remembers missing commits while a member cannot be read. Say that the pageserver has read up to 0/400 (`shownLsn`), two replicas end at
+ * 0/300, and the third is unreachable. The baseline then stores 0/400 as `owedLsn`, so that the operator can check whether the third member
+ * has those commits when it returns. Nothing new is stored if every member reports a replica.
  *
- * Storing the LSN as that member's own commit position would be wrong. The member would count as hollow if it returned with less WAL,
+ * Storing the LSN as the third member's own commit position would be wrong. That member would count as hollow if it returned with less WAL,
  * although a single member may merely lag.
  */
 export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
   const isAnyUnseen = replicas.some(({ status }) => status === undefined);
   const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnyUnseen ? shownLsn : INVALID_LSN);
-  // `owedLsn`, the end of the missing commits, is cleared once a replica reaches it. Ignore hollow replicas on which a new compute may have
-  // overwritten those commits: they may reach that LSN with different WAL.
+  // Clear `owedLsn` once a replica reaches it, because the missing commits are back then. Do not count a hollow replica on which a new
+  // compute may have overwritten those commits: it may reach the LSN with different WAL.
   const counted = replicas.filter(
     ({ state, status }) => state !== 'Hollow' || status === undefined || unseenForkOf(known, status) === undefined,
   );
@@ -104,11 +105,11 @@ export function withForgottenCommits(
 }
 
 /**
- * The last term from before the replicas lost their commits. Undefined if the caller can take that term from the replicas' stored
- * positions.
+ * The last term before the replicas lost their commits. The caller normally takes that term from the replicas' stored positions, so the
+ * result is undefined except in the following case.
  *
- * The stored positions may be too new if a compute is streaming while a known commit (`owedLsn`) is on no replica. Members that were
- * unreachable may have elected that compute as soon as they returned, before the operator read them. The baseline's term is used then.
+ * A known commit (`owedLsn`) is on no reachable replica. The other members return without it, and elect a compute before the operator has
+ * read them. Their stored positions may then have that compute's term, so the baseline's term is returned instead.
  */
 function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
   return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;
@@ -119,8 +120,9 @@ function isContested(baseline: Baseline | undefined): boolean {
 }
 
 /**
- * Whether the pageserver still has the commits up to `owedLsn`, which the replicas lack. While it has them, it rejects the WAL of another
- * history, unless one of that history's records happens to begin exactly at the pageserver's position.
+ * Whether the pageserver still has the commits that the replicas have lost, up to `owedLsn`. If so, a new compute's WAL cannot take their
+ * place, because the pageserver rejects WAL of another history. The exception is a new record that happens to begin exactly at the
+ * pageserver's position.
  */
 function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
   const { shortfall, highestLsn } = ingested ?? {};

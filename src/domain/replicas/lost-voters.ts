@@ -5,13 +5,13 @@ import type { ReplicaStatus } from '../observation.ts';
 import { isUnheard, isWitness, type Replica } from './replica-state.ts';
 
 /**
- * Detects lost WAL from the last election, and marks the replicas that look intact as hollow. Say that the last compute's term begins at
- * 0/400, but all remaining replicas end at 0/300. The replicas that elected the compute had WAL up to 0/400, so that WAL was lost. Marking
- * the replicas keeps a recovery from starting. A recovery would raise the term and so make the compute panic, and the compute may have the
- * last copy of some commits.
+ * Marks all intact replicas as hollow if they end before the LSN at which the last compute was elected. Say that the compute's term begins
+ * at 0/400, but all remaining replicas end at 0/300. A replica that voted for the compute had WAL up to 0/400, so that WAL was lost.
  *
- * The rule applies even if no safekeeper reports a connected compute, because this compute is hardly ever listed. It cannot read the WAL
- * that the replicas need, and so drops each connection at once.
+ * Marking the replicas prevents a recovery, whose fence would make the compute panic. That compute may have the last copy of some commits.
+ *
+ * The rule applies even if no safekeeper reports a connected compute. The compute cannot read the WAL that the replicas need, and so drops
+ * each connection at once. Safekeepers therefore hardly ever list it.
  */
 export function judgeByElection(baseline: Baseline | undefined, replicas: readonly Replica[]): readonly Replica[] {
   const logs = replicas.flatMap(({ status }) => status ?? []);

@@ -38,10 +38,10 @@ export function awaitsPageserver(
   const hasReadOn = lowestLsn > shortfall.lsn && !differsFromPageserver(status);
   if (hasReadOn || status.timelineStartLsn >= lowestLsn || !needsProof(status, ingested)) return false;
   if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
-  // Proof is needed in two cases:
+  // Only a replica that a compute may have filled again must prove that its WAL continues the pageserver's. There are two signs of that:
   // - The replica was hollow at the last read.
-  // - A compute streams to the replica, and so may have created and filled it between two reads. This case does not apply to a member that
-  //   was unreachable when the loss was found, because that member may have come back with its old disk.
+  // - A compute streams to the replica, and so may have created and filled it between two reads. This sign is ignored for a member that was
+  //   unreachable when the loss was found, because that member may have come back with its old disk.
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
 }
 
@@ -58,21 +58,21 @@ function needsProof(status: ReplicaStatus, { lowestLsn, highestLsn }: Ingested):
 }
 
 /**
- * Whether the pageserver may have appended this replica's WAL to WAL of a different history (a *join*). That is assumed if the search in
- * history/joined.ts could neither find a join nor rule one out. The checks in {@link awaitsPageserver} do not help here, because they pass
- * after a join too.
+ * Whether the pageserver may have joined two histories by reading from this replica. That can happen after all replicas were behind the
+ * pageserver, if a compute then writes other WAL to them. history/joined.ts searches for such a join, and the result here is true if that
+ * search was inconclusive. The checks in {@link awaitsPageserver} are not enough, because they pass after a join too.
  */
 export function mayHideJoin({ status }: Replica, ingested: Ingested | undefined): boolean {
   return ingested?.shortfall !== undefined && status?.sharedCommit?.join?.kind === 'Unknown';
 }
 
 /**
- * Whether a new compute may have overwritten commits on the replica, which makes the replica hollow. This is possible only if the replica
- * has a new term that begins before a known commit (`unseenForkOf`). A comparison with the pageserver's last commit then decides:
- * - The replica has that commit: false.
- * - The replica has different WAL there: true.
- * - The comparison is inconclusive: true only if all replicas were once found behind the pageserver (`shortfall`). Otherwise the members
- *   were merely unreachable, and probably have their original WAL.
+ * Whether a new compute may have overwritten commits on the replica. The suspicion arises when the replica has a new term that begins
+ * before a known commit (`unseenForkOf`). The replica is then compared with the pageserver's last commit:
+ * - If the replica has that commit, the result is false.
+ * - If it has different WAL there, the result is true.
+ * - If the comparison is inconclusive, the result is true only if all replicas were once found behind the pageserver (`shortfall`).
+ *   Otherwise the members were merely unreachable, and probably have their original WAL.
  */
 function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undefined, ingested: Ingested | undefined) {
   if (status === undefined || baseline === undefined || unseenForkOf(baseline, status, ingested) === undefined)
@@ -81,8 +81,9 @@ function mayReplaceUnseenCommits({ status }: Replica, baseline: Baseline | undef
 }
 
 /**
- * Marks a replica that looks intact as hollow, until its WAL is proven to continue the pageserver's WAL. The proof is needed in two cases:
- * the replica had lost WAL and a compute has filled it again, or a new compute may have overwritten commits on the replica.
+ * Marks replicas as hollow if they look intact, but may have different WAL than the pageserver. That is possible if a replica lost WAL and
+ * a compute has filled it again, or if a new compute may have overwritten commits on it. Such a replica stays hollow until its WAL is
+ * proven to continue the pageserver's.
  */
 export function judgeByShortfall(
   baseline: Baseline | undefined,

@@ -35,9 +35,9 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
 }
 
 /**
- * Keeps replicas hollow that look intact again, if there is no other intact replica to compare them with. A compute may have filled them
- * with other WAL than they had lost. This function is for timelines whose members are unknown. The operator makes no baseline for these, so
- * it might not notice the difference.
+ * Keeps hollow replicas marked as hollow while no intact replica is left to compare them with. They may look intact again because a compute
+ * has filled them, but that WAL may differ from the WAL that they lost. This function is for timelines whose members are unknown. The
+ * operator makes no baseline for such a timeline, and so might not notice the difference.
  */
 export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
   if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
@@ -95,14 +95,13 @@ export function planRefill(
     // would not help.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
-  // Raising the members' term (the fence) forces an election. When that is safe depends on whether the hollow replica can vote:
-  // - If it can vote, wait until every intact replica has all committed WAL, so that the election cannot lose a commit.
-  // - If it cannot vote (`isWaiting`), do not wait. On a busy timeline the wait would hardly ever end: the members are read one after
-  //   another, and each read shows a later commit than the read before.
+  // Raising the members' term (the fence) forces an election. If the hollow replica can vote in it, the election could lose a commit. So
+  // first wait until every intact replica has all committed WAL. Skip that wait if the hollow replica cannot vote (`isWaiting`), because on
+  // a busy timeline it hardly ever ends: the members are read one after another, and each read shows a later commit.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
-  // Wait at most two grace periods for the intact replicas to catch up. On a busy timeline, no read may ever show them all with every
-  // commit. Nor will the compute fill the hollow replica by itself, if it has sent that replica nothing for so long.
+  // Give up once the hollow replica has got no WAL for two grace periods. The compute will not fill it without a fence then. And on a busy
+  // timeline, the moment for a safe fence may never come.
   if (!(isWaiting || areLevel)) return unchangedForMs(input, hollow) < 2 * gracePeriodOf(input) ? alarm : undefined;
   return interruption(input, members, replicas, hollow) === undefined ? { kind: 'Fence', refill } : alarm;
 }
@@ -131,10 +130,10 @@ function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
 }
 
 /**
- * Whether every intact replica has WAL from a compute that was elected after the members' term was raised (the fence). If so, no commit
- * depends on the lost replica any more:
+ * Whether every intact replica has WAL that was written after the fence. The operator checks this before it lets an empty replica vote in
+ * place of a lost one. If the result is true, no commit depends on the lost replica any more:
  * - Each intact replica has all WAL that the lost replica had acknowledged.
- * - Later commits reach all intact replicas too, because the empty replica in the lost one's place acknowledges nothing.
+ * - Later commits reach all intact replicas too, because the empty replica acknowledges nothing.
  */
 function haveWalAfter(fence: Fence, witnesses: readonly Witness[]): boolean {
   return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);

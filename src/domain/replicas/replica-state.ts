@@ -86,9 +86,9 @@ function judge(
       const { status } = answer;
       const firstOf = (peer: SafekeeperId) => observation.get(peer)?.firstStatus ?? statusOf(observation, peer);
       const peers = members.flatMap((peer) => (peer === id ? [] : (firstOf(peer) ?? [])));
-      // A replica has lost WAL if it ends before `peer_horizon_lsn`, the LSN that all members once reached. Check the replica's own value
-      // of that LSN as well as its peers' values, because peers forget theirs when they restart. The replica may have learned the value
-      // from a compute or the storage broker.
+      // All members once had the WAL up to `peer_horizon_lsn`, so a replica that ends before that LSN has lost WAL. The peers forget that
+      // LSN when they restart. So also check the value that the replica itself reports, which it may have got from a compute or the storage
+      // broker.
       const hollow = hollowness(status, [...peers, status]) ?? regression(status, recorded.get(id));
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);

@@ -16,9 +16,9 @@ import type { Replica } from './replica-state.ts';
 export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
   const answer = input.observation.get(id)?.answer;
   if (answer?.kind !== 'NotFound' || answer.seal === undefined) return undefined;
-  // A copy that may lose commits needs a person's consent, which reaches `restore` through the pod's roster. With an `Unmanaged` seal, the
-  // operator cannot pass the consent on, so a person has to remove the seal instead. Meanwhile the operator tries a pull, which is its only
-  // way to find out whether the seal is gone.
+  // A person has allowed a copy that may lose commits. The operator normally passes that consent to `restore` in the pod's roster, but it
+  // cannot do so for an `Unmanaged` seal. A restart is useless then, and the person has to remove the seal. So let the caller plan a pull,
+  // which is the only way to find out whether the seal is gone.
   if (answer.seal === 'Unmanaged' && acceptedLoss !== undefined) return undefined;
   const repair = { id, acceptedLoss };
   const message = `The replica of safekeeper ${id} is sealed, and can be restored now.`;
@@ -40,9 +40,9 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
 }
 
 /**
- * Plans to restart a safekeeper with a sealed replica, if only one replica is intact and a compute is streaming to it. That happens when
- * two pods could not reach each other, and both sealed their replicas. After the restart, `restore` copies the intact replica if a test
- * shows that the compute is alive. No restart is planned here in two cases:
+ * Plans a restart for a timeline that has one intact replica, to which a compute still streams, and sealed replicas otherwise. That happens
+ * when two pods could not reach each other, and both sealed their replicas. The plan restarts one of these pods. Its `restore` then tests
+ * whether the compute is alive, and if so, copies the intact replica. No restart is planned here in two cases:
  * - The compute has already failed that test.
  * - A person has accepted a loss, so the copy does not depend on a compute.
  */

@@ -25,9 +25,9 @@ export function findDetached(
 }
 
 /**
- * Finds a member that has got no WAL from the compute for a long time, and so blocks the restart of another member. `others` are the intact
- * replicas that would stay up during the restart. Commits would stop unless those that do get WAL are a majority; if they are, the result
- * is undefined. Waiting does not help, because the compute may not even know the member.
+ * Checks whether commits could go on while one member restarts. `others` are the intact replicas that would stay up. One of them may have
+ * got no WAL for a long time, for example because the compute does not know that member. If the rest are no majority without it, that
+ * member is returned, and waiting will not help. Otherwise the result is undefined.
  */
 export function findLongDetached(
   { observation, memory, policy, nowMs }: Pick<PlanInput, 'observation' | 'memory' | 'policy' | 'nowMs'>,

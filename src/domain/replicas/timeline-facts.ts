@@ -27,7 +27,10 @@ export interface MemberFacts {
   readonly members: Ids;
   /** The list of members from the last time that every member had a replica. */
   readonly membersWhenWhole: Ids;
-  /** Safekeepers that have had a replica, or may have had one, at some point since the last time that no replica was missing. */
+  /**
+   * The safekeepers that may have, or may have lost, a replica: the members at the last time that no replica was missing, and every
+   * safekeeper that has reported a replica since. Safekeepers that have left the timeline are removed.
+   */
   readonly holders: Ids;
   /** Whether the timeline has a membership configuration. */
   readonly isConfigured: boolean;
@@ -43,9 +46,9 @@ export interface MemberFacts {
    */
   readonly needsSeeds: boolean;
   /**
-   * Whether a rescue that creates new replicas without WAL (seeds) has begun and not ended. This repeats what `status.rescue` says, in case
-   * somebody deletes the SafekeeperTimeline in the middle of the rescue. The operator must still know then that a member's response
-   * "deleted" comes from the rescue, which has removed that member's replica.
+   * Whether a rescue with seeds has begun and not ended. Such a rescue removes the old replicas, so their safekeepers respond "deleted"
+   * although the timeline still exists. `status.rescue` shows the rescue too, but is gone if somebody deletes the SafekeeperTimeline
+   * halfway. This field then keeps the operator from believing those responses.
    */
   readonly isHalfSeeded: boolean;
   /**
@@ -137,8 +140,8 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
     idsOf(({ id, state }) => state === kind || (known.includes(id) && state !== 'Present' && !isGone(state)));
   return {
     ...before,
-    // After a replacement, keep the last known members even if the members cannot be determined now. If somebody changes `spec.replace` to
-    // name a different successor, only this stored list still shows that the first successor is a member.
+    // Once a member was replaced, keep the last known list of members whenever the current list cannot be determined. Somebody may change
+    // `spec.replace` to name a second successor. Only the stored list then shows that the first successor is a member.
     members: members?.all ?? (before.replaced.length > 0 ? before.members : []),
     membersWhenWhole: isWhole ? members.all : hasGeneration ? [] : before.membersWhenWhole,
     holders: isWhole ? members.all : sortedIds(holders),
@@ -152,9 +155,8 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /**
- * Whether a compute may have been elected by replicas that lack commits. Once true, the result stays true until there are enough witnesses
- * again. Witnesses without WAL, such as a rescue's seeds, are not counted: the wrongly elected compute can still connect to them long after
- * the rescue.
+ * Whether a compute may have been elected by replicas that lack commits. Once true, the result stays true until enough intact replicas have
+ * WAL again. A rescue's seeds do not count while they are empty, because that compute can still connect to them long after the rescue.
  */
 function hadOutdatedVoters(before: MemberFacts, members: Planned['members'], replicas: readonly Replica[]): boolean {
   if (members === undefined) return before.hadOutdatedVoters;
@@ -229,9 +231,9 @@ export function learnPositions(
  * The position to store for a hollow replica: the one from before it lost WAL. If its current, lower position were stored, the replica
  * would look healthy at the next read, which compares it with the stored position.
  *
- * The stored commit position can still rise after the timeline has switched to a new history. Replicas of the new history count as hollow
- * until a person's decision is carried out, but a compute may go on committing on them. Storing those commits lets `restore` notice if such
- * a replica is rolled back.
+ * There is one exception. After the timeline has switched to a new history, the replicas of that history count as hollow until a person's
+ * decision is carried out. A compute may go on committing on them meanwhile. Those commits are stored, so that `restore` notices if such a
+ * replica is rolled back.
  */
 function positionOfHollow(known: RecordedReplica, log: Log, baseline: Baseline | undefined): RecordedReplica {
   if (baseline?.replacedBytes === undefined || !hasWal(log)) return known;
@@ -250,11 +252,11 @@ function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
 }
 
 /**
- * Raises the stored commit position of a hollow replica to `owedLsn`, so that the replica stays hollow until its WAL reaches that LSN.
- * `owedLsn` is a committed LSN after the baseline's end, usually the pageserver's position. A replica that does not even reach the
- * baseline's end keeps its stored position.
+ * Keeps a replica hollow while it lacks commits that the baseline lacks too. Say that the replica and the baseline end at 0/300, but the
+ * pageserver has read up to 0/400 (`owedLsn`). Then 0/400 is stored as the replica's commit position, and the replica stays hollow until
+ * its WAL gets there. A replica that does not even reach the baseline's end keeps its stored position.
  *
- * Once a person gives up the missing WAL with `force-donor`, a raised position is lowered to the baseline's end.
+ * If a person gives up the missing WAL with `force-donor`, the stored commit position goes back to the baseline's end.
  */
 function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
   if (!('term' in known)) return known;
@@ -302,20 +304,20 @@ export function migrateBaseline(
 ): Baseline {
   const read = [...replicas].filter((position) => 'term' in position);
   const endLsn = read.reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), stored.commitLsn);
-  // If no replica's position is stored, the last term is unknown. Use the highest possible term, so that no replica seems to have
-  // overwritten the baseline's WAL in a later term.
+  // Without any stored position, the baseline's last term is unknown. Use the highest possible term then. With a lower one, a replica's own
+  // term could be mistaken for a later election that has overwritten the baseline's WAL.
   const term =
     read.length === 0 ? termAbove(INITIAL_TERM, 2n ** 64n) : read.map((each) => each.lastLogTerm).reduce(maxTerm);
   return { ...stored, endLsn, term, terms: [], readAtMs: 0 };
 }
 
 /**
- * Whether the stored positions agree with the pageserver's position, so that the operator need not read the replicas again to compare them
- * with the pageserver. They agree if all of these hold:
+ * Whether the pageserver's position fits what is stored about the replicas. If not, the operator has to read the replicas again. The
+ * position fits if all of these hold:
  * - The last known WAL of every replica reaches the pageserver's position.
  * - The pageserver has all known commits, and the WAL up to every branch point.
  * - The pageserver has read and uploaded the WAL up to the LSN at which the replicas begin.
- * - If the tenant has several shards, an LSN up to which they agree is stored.
+ * - If the tenant has several shards, the baseline has an LSN up to which they all have the same WAL.
  */
 export function isExplained({ baseline, replicas }: Positions, ingested: Ingested): boolean {
   const { lowestLsn, highestLsn, branches = [] } = ingested;
@@ -330,8 +332,9 @@ export function isExplained({ baseline, replicas }: Positions, ingested: Ingeste
 }
 
 /**
- * Whether the commit position that is stored for a lost replica still applies. It applies if those commits belong to the timeline's current
- * history. If the member then returns with an old disk that lacks them, its replica counts as hollow, and not as merely lagging.
+ * Whether a member that lost its replica is still expected to have the commits that it had before. That is so if those commits belong to
+ * the timeline's current history. If the member then returns with an old disk that lacks them, its replica counts as hollow, and not as
+ * merely lagging.
  */
 function isOwed(
   position: KnownPosition,

@@ -15,8 +15,8 @@ type BadReplica = Extract<HandCause, { kind: 'BadReplica' }>;
  */
 export function planUnusable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const first = (state: ReplicaStateKind) => replicas.find((replica) => replica.state === state);
-  // If the timeline has no membership configuration, the advice for a repair by hand has to name the members. `restore` would otherwise
-  // know only the members that its flags name, and those flags may be out of date.
+  // The advice may tell a person to run `restore` by hand. If the timeline has no membership configuration, that advice has to name the
+  // members, because `restore` would otherwise take them from its flags, which may be out of date.
   const named = members.membership.generation > 0 ? undefined : members.all;
   const hollow = first('Hollow');
   if (hollow !== undefined) {
@@ -98,8 +98,8 @@ function leftOut(
 }
 
 /**
- * The gap in the setup that let a compute create this replica again, empty. The operator uses it to advise how to prevent a repeat.
- * Undefined if the replica has the timeline's membership configuration: such a replica comes from an old disk, and not from a compute.
+ * Why a compute was able to create this replica again, empty. The operator uses the answer to advise how to prevent a repeat. Undefined if
+ * the replica has the timeline's membership configuration, because it then comes from an old disk, and not from a compute.
  */
 function originOf(hollow: Replica, members: Members): BadReplica['origin'] {
   if (members.membership.generation === 0) return 'NoGenerations';

@@ -26,8 +26,9 @@ export function append(input: RescueInput, rescue: PageserverRescueIn<'Appending
   const statuses = seeded.map(({ status }) => status);
   const written = statuses.filter(({ flushLsn }) => flushLsn > lsn);
   const highest = highestTerm(replicas);
-  // The rescue writes its WAL record in the term `ownTerm`. A higher term on any replica means that a compute has been elected since. If
-  // the seeds have WAL by now, the rescue must write nothing more: that compute has either kept the record, or written WAL of its own.
+  // The rescue writes its WAL record in a term of its own (`ownTerm`). If a replica has a higher term, a compute has been elected since.
+  // While the seeds are still empty, the rescue tries again with a new term. Once they have WAL, it must write nothing more, because the
+  // compute has either kept the rescue's record or written WAL of its own.
   const isDeposed = ownTerm === undefined || highest > ownTerm;
   if (isDeposed && written.length === 0) return save({ ...rescue, ownTerm: fenceTerm(highest, wallTimeMs) });
   const isOurs = written.every(({ lastLogTerm }) => lastLogTerm === ownTerm);

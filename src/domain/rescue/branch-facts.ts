@@ -110,12 +110,13 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
- * The LSN at which the pageserver may have left the baseline's history (`known`) unnoticed, by reading from a replica that diverges there.
+ * Checks whether the pageserver may have read another history than the stored one (`known`), without the operator noticing. If so, returns
+ * the LSN at which the two diverge.
  *
- * Such a replica must diverge before the pageserver's position (`ingestedLsn`), and have no commits after that position. Its WAL must also
- * reach that position, or may have reached it before a rollback of the disk. A rollback is assumed only if the replica's last term is
- * higher than the baseline's, and the pageserver has restarted since the baseline was last confirmed. `startedMs` is the wall time of the
- * pageserver's start.
+ * The pageserver could have read that history from a replica that diverges before the pageserver's position (`ingestedLsn`), and has no
+ * commits after it. The replica's WAL must also reach that position, unless its disk may have been rolled back since. A rollback is
+ * considered possible if the replica's last term is higher than the baseline's, and the pageserver was started (at the wall time
+ * `startedMs`) after the baseline was last confirmed.
  */
 export function forkOfPageserver(
   known: Baseline,
@@ -131,8 +132,8 @@ export function forkOfPageserver(
 }
 
 /**
- * The LSN at which a compute that was elected on outdated disks may have begun to overwrite commits. That is the start of the first new
- * term in the current baseline (`after`) that begins before the last commit known to the previous baseline (`before.owedLsn`).
+ * The LSN from which a new compute may have overwritten commits that the replicas had lost. Say that the previous baseline (`before`) knew
+ * of commits up to 0/400 that no replica had. If the current baseline (`after`) has a new term that begins at 0/300, the result is 0/300.
  *
  * Undefined unless the pageserver has restarted since the previous baseline was read. Only a restarted pageserver would accept other WAL in
  * place of those commits.
@@ -157,9 +158,9 @@ export function withMissingBranchPoint(
   const endLsn = members.map(({ flushLsn }) => flushLsn).reduce(maxLsn, INVALID_LSN);
   const pointLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, INVALID_LSN);
   if (endLsn === INVALID_LSN || pointLsn <= endLsn) return undefined;
-  // If a compute is streaming, it will write other WAL in place of the missing WAL. So note the missing WAL as replaced, and do not extend
-  // the baseline. The baseline already ends in this compute's term, so after an extension the compute's new WAL would be mistaken for the
-  // missing WAL.
+  // The WAL up to the branch point is missing. A compute that is streaming will write other WAL in its place, so note the missing WAL as
+  // replaced in that case. Extending the baseline would be wrong: it already ends in this compute's term, so the compute's new WAL would be
+  // mistaken for the missing WAL.
   const hasGoneOn = members.some(({ compute }) => compute === 'Streaming');
   return hasGoneOn ? { ...baseline, replacedBytes: pointLsn - endLsn } : { ...baseline, endLsn: pointLsn };
 }

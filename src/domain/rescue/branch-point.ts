@@ -11,16 +11,16 @@ type Known = Pick<RescueInput, 'baseline' | 'hadOutdatedVoters'>;
 
 /**
  * The LSN at which a new branch should begin if the timeline cannot be rescued. Normally that is the position of the pageserver's slowest
- * shard. If the pageserver has mixed two histories, the branch begins no later than `joinedLsn`, up to which the pageserver has only the
+ * shard. If the pageserver has joined two histories, the branch begins no later than `joinedLsn`, up to which the pageserver has only the
  * first history.
  *
- * Shards that are at different positions may also have read different WAL. The branch then has to begin early enough to leave that WAL out,
- * at the lowest of these LSNs that applies:
- * - Where two conflicting histories diverge, if it is unknown which of them the pageserver has.
- * - Where a new history diverges from an old one that it has replaced, if the slowest shard has not passed the end of the old one.
- * - Where the rescue's new replicas (seeds) begin, if some shards may not have read what a compute writes to them. That is assumed in the
- *   phase `Resuming`, until the slowest shard passes the position that the furthest shard had when the rescue was planned.
- * - The last LSN at which the shards are known to agree, if a compute could have started on outdated replicas.
+ * Shards that are at different positions may also have read different WAL. The branch then has to begin before that WAL, so each of these
+ * situations sets a limit:
+ * - Two histories conflict, and it is unknown which the pageserver has. The limit is where they diverge.
+ * - A new history has replaced an old one, and the slowest shard has not passed the end of the old one. The limit is where they diverge.
+ * - A rescue is in the phase `Resuming`, and some shards may not have read what the compute writes to the seeds. The limit is where the
+ *   seeds begin. It holds until the slowest shard passes the position that the furthest shard had when the rescue was planned.
+ * - A compute may have started on outdated replicas. The limit is the last LSN at which the shards are known to agree.
  */
 export function branchPointOf(
   { lowestLsn, highestLsn }: Ingested,
@@ -52,9 +52,9 @@ export function doubtAboutShards(ingested: Ingested, known: Known, rescue?: Resc
 }
 
 /**
- * The id for the branch that a person is advised to create when the timeline cannot be rescued. Creating a branch with this id retires the
- * timeline. The id depends on the advised branch point, so that following outdated advice retires nothing. If the person has to choose the
- * branch point, the id is fixed.
+ * When a timeline cannot be rescued, the status advises a person to create a branch with this id. The operator retires the timeline once
+ * that branch exists. The id is derived from the advised branch point, so a branch that was created from outdated advice retires nothing.
+ * If the advice leaves the branch point to the person, the id depends only on the timeline.
  */
 export function newBranchIdOf(timeline: TenantTimelineId, ...facts: Parameters<typeof branchPointOf>): string {
   const isChosenByPerson = doubtAboutShards(...facts)?.kind === 'Unproven';
@@ -62,9 +62,9 @@ export function newBranchIdOf(timeline: TenantTimelineId, ...facts: Parameters<t
 }
 
 /**
- * The existing branches of a retired timeline that may mix two histories. Such a branch begins after the last LSN at which the tenant's
- * shards are known to agree, or after `joinedLsn`. The branch that the status has advised a person to create (`newBranchIdOf`) is left
- * out, because that person has just chosen its LSN.
+ * The branches of a retired timeline whose data may be a mix of two histories. These are the branches that begin too late: after the
+ * pageserver joined two histories, or after the last LSN at which its shards are known to agree. The branch that a person has created on
+ * the operator's advice (`newBranchIdOf`) is left out, because that person has just chosen its LSN.
  */
 export function branchesThatMayMix(
   timeline: TenantTimelineId,

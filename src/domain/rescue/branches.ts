@@ -25,10 +25,7 @@ export interface BranchLink {
   /** Whether the pageserver has the ancestor's WAL up to the branch point. False while the ancestor awaits its first reconcile. */
   readonly isReached: boolean;
   readonly lost: LostBranches | undefined;
-  /**
-   * The id of the rescue that gave up WAL on which this branch is built. Set if the operator has stored the branch or its ancestor as lost
-   * (see `BranchFacts`).
-   */
+  /** Set if the branch or its ancestor is stored as lost (see `BranchFacts`). The value is the id of the rescue that caused the loss. */
   readonly lostWith: string | undefined;
 }
 
@@ -51,8 +48,8 @@ export const LOST_BRANCHES_MAX = 1_000;
  * Says why a branch cannot go on; undefined if its ancestors have all WAL that the branch needs. `links` leads from the branch up through
  * its ancestors.
  *
- * `storedWith` is set if the branch is already stored as lost, and names the rescue that caused the loss. Such a branch stays lost, even
- * after the ancestor's SafekeeperTimeline is deleted, unless that rescue removes it from its list of lost branches.
+ * The branch may have been stored as lost earlier. `storedWith` is then the id of the rescue that caused the loss. The branch stays lost
+ * until that rescue takes the branch off its list. Deleting the ancestor's SafekeeperTimeline does not change that.
  */
 export function judgeAncestry(links: readonly BranchLink[], storedWith: string | undefined): Ancestry | undefined {
   const isListed = ({ branch, lost }: BranchLink) =>
@@ -82,8 +79,9 @@ export function lostBranchesAfter(
   keptLsn: Lsn,
 ): readonly TimelineId[] {
   if (pageserver.kind !== 'Position') return planned;
-  // A branch that begins after `keptLsn` is lost, unless it was created later, from new WAL. A branch counts as new if the rescue's plan
-  // did not list it as lost, and the pageserver has WAL up to its branch point.
+  // The rescue has kept the old WAL up to `keptLsn`, so a branch that begins after that LSN is normally lost. The exception is a branch
+  // that was created from new WAL, written since the loss. Such a branch is recognized by two signs: the rescue's plan did not list it as
+  // lost, and the pageserver has WAL up to its branch point.
   const beyond = branchesBeyond(pageserver, keptLsn).flatMap(({ timelineId, lsn }) =>
     planned.includes(timelineId) || lsn > pageserver.highestLsn ? timelineId : [],
   );

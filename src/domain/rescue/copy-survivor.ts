@@ -95,9 +95,9 @@ function copyFromQuorum(
 }
 
 /**
- * Removes a *rival* that has a higher membership generation than an intact replica. A rival is a replica with another history, whose WAL
- * would win an election against the intact replicas. For now, the different generation keeps the rival out of their elections. But the next
- * recovery would raise the intact replicas to the rival's generation, and the rival could then win.
+ * Removes a replica that has another history, and could win an election after the next recovery. Its WAL is more advanced than an intact
+ * replica's, but it also has a higher membership generation, which keeps it out of their elections for now. The next recovery would give
+ * the intact replicas that generation too, and the other history could then win.
  */
 function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const isRivalOf = (replica: Replica, witness: Witness) =>
@@ -108,9 +108,9 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 }
 
 /**
- * Asks a person to move away a replica whose history the rescue has given up, because that replica would block the repair of other members.
- * This concerns only safekeepers on which a person has to run `restore` by hand. Such a run does not know of the rescue, and refuses to
- * repair anything while a peer still has the other history.
+ * Asks a person to move away a replica that has a history which the rescue has given up. This is needed only on safekeepers where a person
+ * runs `restore` by hand. Run that way, `restore` does not know of the rescue, and refuses to repair any member while a peer still has the
+ * other history.
  */
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;
