@@ -126,8 +126,8 @@ function consequences(
     'What may go wrong:',
     ...(copied > 0 || configured === 0
       ? [
-          `- If safekeeper ${safekeeper} ever starts again, acknowledged commits may be lost. Delete its pod, its PVC`,
-          '  and its disk, or lock it out, and never reuse its id.',
+          `- If safekeeper ${safekeeper} ever starts again, acknowledged commits may be lost. So delete its pod, its`,
+          '  PVC and its disk. If you cannot, keep computes from reaching it. Never reuse its id.',
         ]
       : []),
     ...(configured > 0

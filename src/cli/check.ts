@@ -48,7 +48,7 @@ export function checkCommand(program: string): Command {
       [`${program} check -A`, 'find safekeepers and what endangers them, also before anything is installed'],
       [`${program} check -n neon | kubectl apply -f -`, 'protect the safekeepers in the namespace neon'],
     ],
-    'Exit codes: 0 protected (or the only finding is that the restore container is not tested yet), or patches printed; 1 there are other findings, or no safekeepers; 2 bad usage.',
+    'Exit codes: 0 protected, or patches were printed; 1 not protected, or no safekeepers were found; 2 bad usage. A restore container that is merely not tested yet counts as protected here.',
   );
 }
 

@@ -78,7 +78,7 @@ export function addStatusOptions(command: Command, invocation: StatusInvocation)
       .addArgument(
         new NameArgument(
           '[names...]',
-          'NAME, skt/NAME (a timeline), skc/NAME (a cluster with its timelines), skt or skc',
+          'what to show: NAME (a timeline or a cluster), skt/NAME (a timeline), skc/NAME (a cluster with its timelines), skt (all timelines) or skc (all clusters)',
           'any',
         ),
       ),

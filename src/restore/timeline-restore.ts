@@ -311,7 +311,7 @@ export class TimelineRestore implements AsyncDisposable {
       signal.throwIfAborted();
       if (error instanceof Failure && DISK_REASONS.has(error.reason)) throw error;
       const fields = { tenant: id.tenantId, timeline: id.timelineId, problem: describeError(error) };
-      log.warn(fields, 'committed WAL could not be copied in advance, so all WAL is copied after the term was raised');
+      log.warn(fields, 'the early copy of WAL failed; restore will raise the term first, and then copy all WAL');
     }
   }
 

@@ -75,8 +75,8 @@ const EXAMPLES: readonly Example[] = [
   ],
 ];
 const EXIT_CODES =
-  'Exit codes: 0 everything is there, 1 nothing was restored, 2 bad usage or no data directory, 3 nothing was restored ' +
-  'for safety, 4 only a part is there.';
+  'Exit codes: 0: everything is there; 1: a failure left nothing restored; 2: bad usage or no data directory; ' +
+  '3: all copies were refused as unsafe; 4: only some timelines are there.';
 
 /** Adds the flags of `restore`. */
 export function addRestoreOptions(command: Command): Command {

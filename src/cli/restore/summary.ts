@@ -99,7 +99,10 @@ function explain(summary: RestoreSummary): string[] {
   }
   if (summary.hasUnconfirmedId === true) {
     const claim = `This disk now belongs to safekeeper ${safekeeperId}. The id comes from --id and could not be verified`;
-    const evidence = notOurs > 0 ? `${notOurs} timelines name other members` : 'no timeline names its members';
+    const evidence =
+      notOurs > 0
+        ? `no timeline on this disk lists its members. A wrong id could be why restore skipped ${countOf(notOurs, 'timeline')} as belonging to other safekeepers`
+        : 'no timeline on this disk lists its members';
     return [`${claim}: ${evidence}. If the id is wrong, empty the data directory and restore it with the right one.`];
   }
   if (verdictOf(summary) !== 'NoneOurs') return [];

@@ -221,7 +221,9 @@ function judgeRedundant(
       { kind: 'OnlySealsLeft' },
     );
   const sealed =
-    seals === undefined ? '' : ' Not counted: sealed timelines that the operator does not know (LeftoverSeals).';
+    seals === undefined
+      ? ''
+      : ' The disks also have seals of timelines that the operator does not know. This count leaves those timelines out (see the condition LeftoverSeals).';
   return {
     ready: { status: 'True', reason: 'AllReplicasPresent' },
     reconciling: undefined,

@@ -104,7 +104,7 @@ async function clearInheritedUploads(
     } catch (error) {
       signal.throwIfAborted();
       const message =
-        "Cannot clear the list of uploads that the new replica inherited from its donor, so the recipient may delete the donor's partial segment in remote storage";
+        "The new replica lists its donor's uploads as its own, and that list cannot be cleared. After its next upload, the recipient may delete the donor's partial segment in remote storage";
       if (tries === DISOWN_TRIES) log.warn({ ...fields, error: describeError(error) }, message);
     }
   }

@@ -124,8 +124,9 @@ export class Ledger {
   }
 
   /**
-   * Moves unchanged entries from the ledger's ConfigMap for recent changes (the *journal*) to the long-term ConfigMaps (the *shards*), so
-   * that later saves need not rewrite them. Call it after each `save`. Returns the number of shards written. A failure loses no entry.
+   * Shrinks the *journal*, the ledger's ConfigMap for recent changes. Each save rewrites the whole journal, including the entries that have
+   * not changed since the previous save. This method moves such entries to the long-term ConfigMaps (the *shards*). Call it after each
+   * `save`. Returns the number of shards written. A failure loses no entry.
    *
    * Writing a shard is costly too. So entries are moved only once rewriting them in the journal has cost as much as one write of an average
    * shard. That way, the shards at most double the amount of data that is written.

@@ -48,7 +48,10 @@ export class StoredRecords {
    * timelines.
    */
   holders: readonly SafekeeperId[];
-  /** Stored facts by the hash of the timeline's name, until a safekeeper's list shows which timeline that is. */
+  /**
+   * The entries that have not been claimed yet. Each key is the hash of a timeline's name. An entry is claimed and removed when the
+   * operator finds a timeline whose name has that hash.
+   */
   private readonly unclaimed = new Map<string, Grouped>();
   private readonly positions = new Map<string, Positions>();
 

@@ -135,7 +135,10 @@ export interface Judged extends Acted {
   readonly previous: TimelineVerdict | undefined;
   /** Whether the timeline no longer exists, so that the operator may forget it. */
   readonly isGone: boolean;
-  /** How long the timeline has been waiting for the reason in `held`. If the timeline no longer exists: how long it has been gone. */
+  /**
+   * How long `held` has had its current value, that is, how long the same cause has kept the recovery from running. If the timeline no
+   * longer exists: how long it has been gone.
+   */
   readonly waitedMs: number;
 }
 

@@ -212,7 +212,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`If you no longer have a storage controller, remove ${code('spec.storageController')}.`,
   },
   PageserverSilent: {
-    todo: prose`Check that the pageservers run, and that ${code('spec.pageservers')} has all their addresses. Its token needs the scope ${code('pageserverapi')}.`,
+    todo: prose`Check that the pageservers run, and that ${code('spec.pageservers')} has all their addresses. The token in ${code('spec.pageservers.tokenSecretRef')} needs the scope ${code('pageserverapi')}.`,
     more: 'Recoveries go on meanwhile, but a rescue waits.',
   },
   PageserverStuck: {

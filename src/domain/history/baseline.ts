@@ -192,8 +192,8 @@ export function followPageserver(
 export function lostBeforeConflict({ conflict, endLsn, replacedSpan }: Baseline, ends: readonly Lsn[]): bigint {
   if (conflict === undefined || replacedSpan === undefined) return 0n;
   const { fromLsn, untilLsn } = replacedSpan;
-  // The span may begin exactly where the two histories diverge (`endLsn`). Its commits may then simply belong to one of the two. So count
-  // only the part of the span that neither history reaches.
+  // Normally all commits in `replacedSpan` are lost. But if the span begins exactly where the two histories diverge (`endLsn`), one of the
+  // histories may still have those commits. In that case, count only the part of the span that lies after the end of both histories.
   const lostFromLsn = fromLsn === endLsn ? ends.reduce(maxLsn, fromLsn) : fromLsn;
   return maxLsn(untilLsn, lostFromLsn) - lostFromLsn;
 }

@@ -95,8 +95,10 @@ async function lacksCommit(probe: JoinProbe, commitLsn: Lsn): Promise<boolean> {
 }
 
 /**
- * The LSN at which the pageserver's first commit after `fromLsn` ends; undefined if there is no commit up to `untilLsn`. `timeAt` returns
- * the same time for every LSN from `fromLsn` until that commit ends. So a bisection finds the first LSN with a different time.
+ * The LSN at which the pageserver's first commit after `fromLsn` ends; undefined if there is no such commit up to `untilLsn`.
+ *
+ * `timeAt(lsn)` returns the time of the pageserver's last commit up to `lsn`, so its result changes only where a commit ends. A bisection
+ * therefore finds the first LSN at which the result differs from `timeAt(fromLsn)`.
  */
 async function firstCommitAfter({ timeAt }: JoinProbe, fromLsn: Lsn, untilLsn: Lsn): Promise<Lsn | undefined> {
   const beforeUs = await timeAt(fromLsn);

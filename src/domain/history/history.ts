@@ -82,8 +82,9 @@ export function relate(history: History, log: Log): Relation {
 }
 
 /**
- * Describes two histories, `own` and `other`, that diverge at `lsn` and have different commits after it. Each of the two has the term that
- * wrote its first record after the divergence, and the LSN at which its commits end.
+ * Describes two histories that diverge at `lsn` and have different commits after it. The fields `own` and `other` describe one history
+ * each: their `term` is the term that wrote the history's first record after the divergence, and their `lsn` is where the history's commits
+ * end.
  */
 export interface Fork {
   readonly lsn: Lsn;

@@ -83,8 +83,8 @@ export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
   return {
     text:
       `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ` +
-      `So the seal has to be removed inside the running pod. Without the seal, a compute would create an empty replica there, so stop this timeline's compute until safekeeper ${id} has its copy. ` +
-      'Once the compute is stopped, remove the seal, so that the operator can copy the replica',
+      `So keep the pod running. First, stop this timeline's compute until safekeeper ${id} has its copy, because the compute would create an empty replica once the seal is gone. ` +
+      'Then remove the seal inside the pod, so that the operator can copy the replica',
     action: liftsSeal,
   };
 }

@@ -76,7 +76,9 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
   // A copy without a fence needs proof that the last intact replica has all commits (`heard`, see unfenced-copy.ts). Discard that proof if
-  // any member's response has changed, because that member may have acknowledged further commits.
+  // any member responds differently than in the previous round of reads, because that member may have acknowledged further commits. A
+  // response differs if it is of another kind (say, the member was unreachable and now sends a status), if it has another generation, or if
+  // the replica's WAL or term went back.
   if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
     for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {

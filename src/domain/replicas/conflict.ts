@@ -83,8 +83,9 @@ function conflictWithPageserver(
 }
 
 /**
- * Estimates where a replica and the pageserver diverge, after a comparison of one commit has shown that they have different WAL. The exact
- * point is unknown. The estimate is the start of the term that wrote that commit on the replica.
+ * Estimates where a replica (`log`) and the pageserver diverge, once the replica is proven to lack the pageserver's last commit. That proof
+ * shows that their WAL differs at that commit, but not where the difference begins. So the function finds the term that wrote the replica's
+ * WAL at that commit's LSN, and takes the start of that term as the estimate.
  */
 function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undefined {
   const { lsn: commitLsn = known.endLsn } = log.sharedCommit ?? {};
@@ -99,9 +100,9 @@ function forkAtCommit(known: Baseline, log: Log, ingestedLsn: Lsn): Fork | undef
 }
 
 /**
- * Estimates where a replica (`log`) and the pageserver diverge, for a caller that suspects them of having different histories. The function
- * finds the term that wrote the replica's WAL at the pageserver's position (`ingestedLsn`), and returns the start of that term. Even the
- * replica's first term is possible, because a compute may have created the timeline again without the operator noticing.
+ * Estimates where a replica (`log`) and the pageserver would diverge if they had different histories. The function does not check that they
+ * do. It finds the term that wrote the replica's WAL at the pageserver's position (`ingestedLsn`), and takes the start of that term as the
+ * estimate. That term may even be the replica's first, because a compute may have created the timeline again without the operator noticing.
  *
  * Undefined if no term begins before `ingestedLsn`, or if the replica has no commits after `ingestedLsn`.
  */

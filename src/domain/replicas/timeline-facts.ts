@@ -252,9 +252,10 @@ function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
 }
 
 /**
- * Keeps a replica hollow while it lacks commits that the baseline lacks too. Say that the replica and the baseline end at 0/300, but the
- * pageserver has read up to 0/400 (`owedLsn`). Then 0/400 is stored as the replica's commit position, and the replica stays hollow until
- * its WAL gets there. A replica that does not even reach the baseline's end keeps its stored position.
+ * Keeps a replica hollow if it has caught up with the baseline, but still lacks commits that are known to lie after the baseline's end. Say
+ * that the replica and the baseline end at 0/300, but the pageserver has read up to 0/400 (`owedLsn`). Then 0/400 is stored as the
+ * replica's commit position, and the replica stays hollow until its WAL reaches 0/400. If the replica ends before 0/300, its stored
+ * position does not change.
  *
  * If a person gives up the missing WAL with `force-donor`, the stored commit position goes back to the baseline's end.
  */

@@ -28,7 +28,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
       return wait('GracePeriod', input.nowMs + remainingMs, message);
     }
     const danger = isBarred(hollow, members)
-      ? `No compute sends the replica its missing WAL. The operator withholds the timeline's membership configuration (generation ${members.membership.generation}), so that the replica cannot vote with incomplete WAL`
+      ? `No compute sends the replica its missing WAL. With the timeline's current membership configuration (generation ${members.membership.generation}), the replica could vote despite its incomplete WAL, so the operator does not send it that configuration`
       : 'The replica votes in elections with incomplete WAL, so commits can be lost';
     return {
       ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),

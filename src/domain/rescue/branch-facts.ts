@@ -113,10 +113,13 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
  * Checks whether the pageserver may have read another history than the stored one (`known`), without the operator noticing. If so, returns
  * the LSN at which the two diverge.
  *
- * The pageserver could have read that history from a replica that diverges before the pageserver's position (`ingestedLsn`), and has no
- * commits after it. The replica's WAL must also reach that position, unless its disk may have been rolled back since. A rollback is
- * considered possible if the replica's last term is higher than the baseline's, and the pageserver was started (at the wall time
- * `startedMs`) after the baseline was last confirmed.
+ * The pageserver could have read the other history from a replica for which all of these hold:
+ * - The replica diverges from the baseline before the pageserver's position (`ingestedLsn`).
+ * - The replica has no commits after the pageserver's position.
+ * - The replica's WAL reaches the pageserver's position, or may have reached it before the replica's disk was rolled back.
+ *
+ * Such a rollback is considered possible if the replica's last term is higher than the baseline's, and the pageserver was started (at the
+ * wall time `startedMs`) after the baseline was last confirmed.
  */
 export function forkOfPageserver(
   known: Baseline,

@@ -219,9 +219,10 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
 
 function uploadAgain(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas, seed } = scene;
-  // Seeds must begin at a position that the pageserver has uploaded. So if the pageserver has moved, the rescue goes back and makes it
-  // upload again. The exception is a pageserver that is reading WAL from remote storage through a temporary replica (a relay), and so is
-  // expected to move. That can already happen in the phase `Probing`, once `restore` has created the relay.
+  // Seeds must begin at a position up to which the pageserver has uploaded its data. So if the pageserver's position is no longer the one
+  // that the rescue has chosen (`rescue.lsn`), the rescue returns to the upload step. The exception is a pageserver that is reading WAL
+  // from remote storage through a temporary replica (a relay), because its position is expected to advance. That can already happen in the
+  // phase `Probing`, once `restore` has created the relay.
   const isRelayed =
     isProbedByRestore(rescue) &&
     position.lowestLsn >= rescue.lsn &&

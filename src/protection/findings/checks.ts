@@ -262,14 +262,14 @@ function checkRollouts(evidence: Evidence): Finding[] {
     ...findingFor(inState('Surging'), (names) =>
       finding(
         'GuardUnavailable',
-        `Rollouts of ${names} are not guarded: the Deployment may run several pods at once, even with maxSurge 0.`,
+        `Rollouts of ${names} are not guarded: the Deployment may start a new pod while the old one still runs, even with maxSurge 0.`,
         { text: 'Give each Deployment one replica and the strategy Recreate' },
       ),
     ),
     ...findingFor(inState('Deadlocked'), (names) =>
       finding(
         'GuardUnavailable',
-        `Rollouts of ${names} are not guarded: the StatefulSet has no rollingUpdate block, so it would create a deleted pod again from the old template. If the operator guarded the rollout, a broken pod would therefore never get the new template.`,
+        `Rollouts of ${names} are not guarded: a pod of the StatefulSet is down, and the operator cannot update that pod. The StatefulSet has no rollingUpdate block, so if the operator deleted the pod, it would come back with the old template.`,
         { text: 'Set updateStrategy.rollingUpdate.partition to 0 in the StatefulSet' },
       ),
     ),

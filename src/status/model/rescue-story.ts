@@ -223,7 +223,7 @@ function whatQuarantineMayHave({
     return `how much of the lost WAL is in old replicas in quarantine/: the rescue restarts the pods and uses those replicas${except}`;
   return (
     parseLsn(committedLsn) === INVALID_LSN &&
-    'whether old replicas in quarantine/ have later commits: the rescue leaves those replicas unused, because the operator knows no commit to compare them with'
+    'whether old replicas in quarantine/ have commits that the rescue does not keep: the rescue leaves those replicas unused, because the operator knows no commit of this timeline and so cannot check that they have the right history'
   );
 }
 

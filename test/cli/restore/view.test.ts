@@ -135,7 +135,7 @@ describe('the result', () => {
       /^This disk now belongs to safekeeper 3\. The id comes from --id/,
     );
     expect(summaryLines({ ...all, notOurs: 13, hasUnconfirmedId: true })[1]).toContain(
-      '13 timelines name other members',
+      'skipped 13 timelines as belonging to other safekeepers',
     );
     const lacking = Array.from({ length: 30 }, (_, index) => ({
       ...id,

@@ -108,7 +108,7 @@ describe('a replica that a compute without generations created again', () => {
     const { missed, plan } = planOf({ 1: at(NEW), 2: at(NEW), 3: EMPTY }, { policy: { unknownTimeoutMs: NOW_MS } });
     expect([missed, plan]).toMatchObject([undefined, { kind: 'Blocked', reason: 'ReplicaHollow' }]);
     const { message } = plan as Extract<typeof plan, { kind: 'Blocked' }>;
-    expect(message).toMatch(/withholds .*generation 3.*run restore --repair.*g#N:/);
+    expect(message).toMatch(/generation 3.*does not send it that configuration.*run restore --repair.*g#N:/);
   });
 
   test('gets no joint configuration either, and the other members get theirs', () => {

@@ -140,9 +140,9 @@ export function inTheWay(observed: Observed, input: RescueInput, id: SafekeeperI
 }
 
 /**
- * The safekeepers on which a person should move the replica away, so that the rescue can go on. Usually that is only safekeeper `id`. With
- * more than three members, several hollow replicas may block the rescue. They are all listed at once if no compute is connected, because
- * they then cannot change.
+ * Lists the safekeepers on which a person should move this timeline's replica to quarantine/, because that replica blocks the rescue.
+ * Usually the list has only safekeeper `id`. With more than three members, several hollow replicas may block the rescue. If no compute is
+ * connected, those replicas cannot change, so the list names all their safekeepers at once.
  */
 function movedTogether(observed: Observed, { replicas, managed }: RescueInput, id: SafekeeperId): SafekeeperId[] {
   const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));
