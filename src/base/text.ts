@@ -86,7 +86,7 @@ export function shellWordsOf(command: string): string[] {
   return command.match(/(?:\\'|[^\s']|'[^']*')+/g) ?? [];
 }
 
-/** Begins the text with a capital letter, unless it begins with the name of a field, such as `spec.members` or `guardRollouts`. */
+/** Begins the text with a capital letter, unless it begins with a URL, or with the name of a field such as `spec.members` or `guardRollouts`. */
 export function capitalize(text: string): string {
-  return /^[a-z]+(\.[a-z]|[A-Z])/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
+  return /^[a-z]+(\.[a-z]|[A-Z]|:\/\/)/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 }

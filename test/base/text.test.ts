@@ -27,6 +27,7 @@ test('returns no text for an empty file, and does not take two letters for UTF-1
 });
 
 test.each([
+  ['http://sk1:7676: responded 502', 'http://sk1:7676: responded 502'],
   ['the pod is down. It waits', 'The pod is down. It waits'],
   ['spec.recovery.mode is Disabled', 'spec.recovery.mode is Disabled'],
   ['guardRollouts is off', 'guardRollouts is off'],
