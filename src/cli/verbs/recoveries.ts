@@ -78,7 +78,9 @@ const NAMES = 'NAME, skt/NAME, skt NAME… (timelines), skc/NAME or skc NAME… 
 /** `pause NAME…`: nothing is restored until `resume`, or until the time of `--for` is over. */
 export function pauseCommand(program: string): Command {
   const command = addSeveral(
-    new Command('pause').description('pause the recoveries of a timeline or a whole cluster: the operator still reports, but repairs nothing'),
+    new Command('pause').description(
+      'pause the recoveries of a timeline or a whole cluster: the operator still reports, but repairs nothing',
+    ),
     new NameArgument('[names...]', NAMES, 'any'),
   )
     .addOption(

@@ -10,7 +10,15 @@ import { GRACE_S, type Knowledge, SCAN_S, showsDeletion } from './knowledge.ts';
 import { exposes } from './record.ts';
 import { Lately, Spells } from './spell.ts';
 import { Storm } from './storm.ts';
-import { describeReplicas, hasAllData, hasDiskFromBeforeSeeds, hasGoneBack, isUnderWay, rescueOf } from './truth.ts';
+import {
+  describeReplicas,
+  hasAllData,
+  hasDiskFromBeforeSeeds,
+  hasGoneBack,
+  isGoneForGood,
+  isUnderWay,
+  rescueOf,
+} from './truth.ts';
 import { parsePosition } from '../neon/wire.ts';
 
 /** From a decision to its effect: a final read and a request, both of which the network may delay. */
@@ -264,7 +272,7 @@ export class Safety {
     const wouldAccept = (id: number) => {
       const safekeeper = this.world.neon.safekeeper(id);
       // One that is gone for good accepts nothing more.
-      const other = this.world.retired.has(id) && !safekeeper.process ? undefined : safekeeper.replica(timeline);
+      const other = isGoneForGood(this.world, id) && !safekeeper.process ? undefined : safekeeper.replica(timeline);
       return (
         other !== undefined && other.term <= leader.term && other.membership.generation === leader.membership.generation
       );

@@ -89,7 +89,22 @@ export function seemsDetached({ neon }: World, timeline: Timeline, members = tim
 
 export function isHealthy(world: World, timeline: Timeline): boolean {
   const isConnected = (timeline.compute?.cutOffFrom.length ?? 0) === 0 && !seemsDetached(world, timeline);
-  return isConnected && hasAllData(world, timeline) && timeline.members.every(world.neon.isReachable);
+  const isWhole = hasAllData(world, timeline) && !hasShardOfOtherHistory(world, timeline);
+  return isConnected && isWhole && timeline.members.every(world.neon.isReachable);
+}
+
+/** One shard has read WAL that the replicas have since replaced. It can never read on, however complete the replicas are. */
+function hasShardOfOtherHistory({ neon, pageserver }: World, timeline: Timeline): boolean {
+  if (pageserver?.isSharded !== true) return false;
+  const replicas = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
+  return pageserver
+    .shardsOf(timeline)
+    .some((shard) => replicas.length > 0 && replicas.every((each) => pageserver.contradicts(timeline, each, shard)));
+}
+
+/** The safekeeper has a successor, or its machine is scrapped. */
+export function isGoneForGood({ retired, nodes, neon }: World, id: number): boolean {
+  return retired.has(id) || nodes?.scrapped.has(nodes.hostOf(neon.safekeeper(id))) === true;
 }
 
 /** The storage controller ends a migration only when a majority of the new members is level, and only a compute sends WAL. */

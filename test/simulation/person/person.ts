@@ -1,5 +1,5 @@
 import type { AdviceChecks } from '../checks/advice.ts';
-import { isUnderWay, rescueOf } from '../checks/truth.ts';
+import { isGoneForGood, isUnderWay, rescueOf } from '../checks/truth.ts';
 import { NAMESPACE } from '../machine/kubernetes.ts';
 import type { World } from '../world.ts';
 import { stillNeeded } from './chores.ts';
@@ -104,7 +104,7 @@ export class Person {
 
   /** Some advice has a condition, which only the owner can decide. */
   private isWilling({ name, lead, timeline }: Piece): boolean {
-    const { setup, neon, nodes, retired } = this.world;
+    const { setup, neon } = this.world;
     if (/restartPods|replaceVolumesAfter/.test(name) && !setup.heedsCheck) return false;
     if (/safekeepers check|"protection"/.test(name))
       return setup.isProtected && (setup.heedsCheck || !this.world.resources.saysSafe);
@@ -115,9 +115,10 @@ export class Person {
       return false;
     if (/^kubectl delete .*skt/.test(name)) return timeline?.isDeleted === true || !/on purpose|instead/.test(lead);
     if (name.includes('--gone') && lead.includes('Unless you can repair its files')) return true;
-    const isGone = (id: number) => retired.has(id) || nodes?.scrapped.has(nodes.hostOf(neon.safekeeper(id)));
     const givenUp = [...name.matchAll(/--gone (\S+)|repair (\d+) .*--accept-loss/g)];
-    return givenUp.flatMap((match) => match.findLast(Boolean)!.split(',').map(Number)).every(isGone);
+    return givenUp
+      .flatMap((match) => match.findLast(Boolean)!.split(',').map(Number))
+      .every((id) => isGoneForGood(this.world, id));
   }
 
   /** An alternative waits while the recommended step is possible. A machine comes back only when the history says so. */
