@@ -60,7 +60,7 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
     validations: [
       {
         expression: allowed.join(' || '),
-        message: 'safekeeper-operator replaces this pod itself, once each of its timelines has a replica to spare',
+        message: 'safekeeper-operator replaces this pod when its timelines have a replica to spare',
       },
     ],
   };

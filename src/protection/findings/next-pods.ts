@@ -386,10 +386,11 @@ function checkProof(evidence: Evidence): Finding[] {
         : [];
     const later = { text: 'This can be tested only once there is a timeline' };
     const fix = isNewCluster(evidence) ? later : [...own, restart()];
+    // Do not reword the start of this message: released versions of `check` recognize the finding by those words (`awaitsProof`).
     return [
       finding(
         'Undetermined',
-        "It is not known yet whether a pod's restore container can reach the other safekeepers. That is tested when a pod starts.",
+        "No start has shown yet whether a pod's restore container can reach the other safekeepers. That is tested each time a pod starts.",
         fix,
       ),
     ];
