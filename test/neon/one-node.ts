@@ -111,8 +111,12 @@ const HISTORIES: Readonly<Record<string, History>> = {
       // The command fails, because the rescue refuses. The refusal has to hold for longer than any of the rescue's waits.
       await kubernetes.command('rescue', '--yes').catch((error: Error) => say(error.message));
       await sleep(30);
-      const { rescue } = (await kubernetes.timelineObject(main.timeline)).status;
-      site.check(/save its rows with pg_dump/.test(rescue?.problem), `the rescue is ${JSON.stringify(rescue)}`);
+      // While a busy pageserver responds late, the status shows that wait instead of the refusal.
+      const rescue = await until('a refusal, or a later phase', async () => {
+        const { rescue } = (await kubernetes.timelineObject(main.timeline)).status;
+        return rescue?.phase === 'Resuming' && rescue.problem === undefined ? undefined : (rescue ?? {});
+      });
+      site.check(/save its rows with pg_dump/.test(rescue.problem), `the rescue is ${JSON.stringify(rescue)}`);
       site.check((await main.lostRows()).length === 0, 'the compute does not have all rows');
       await main.kill();
       main.keepOnly(kept);
