@@ -174,7 +174,7 @@ function whatIsUnknown(entry: RescueEntry) {
       survivor !== undefined &&
       pageserverLsn !== undefined &&
       remoteLsn === undefined &&
-      "whether remote storage has later commits in its copy of the survivor's last segment: the rescue does not read that file; to keep such commits, download the file before new WAL overwrites it",
+      "whether remote storage has a longer copy of the survivor's last segment: the rescue does not read that file; to keep the extra WAL, download the file before new WAL overwrites it",
     mayLack &&
       (survivor !== undefined || readsPartialSegments !== true) &&
       `whether uploaded partial segments have more WAL: see ${MENTIONS.inspectRemoteStorage}`,
