@@ -5,7 +5,15 @@ import { SCAN_S } from './checks/knowledge.ts';
 import { ROUND_S } from './checks/record.ts';
 import { Referee } from './checks/referee.ts';
 import { SCRUB_S } from './checks/reports.ts';
-import { dependsOnPageserver, hasBegunAgain, hasAllData, isHealthy, isUnderWay, rescueOf } from './checks/truth.ts';
+import {
+  dependsOnPageserver,
+  hasBegunAgain,
+  hasAllData,
+  isHealthy,
+  needsNoAlarm,
+  isUnderWay,
+  rescueOf,
+} from './checks/truth.ts';
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
 import type { Pageserver } from './neon/pageserver.ts';
@@ -229,7 +237,7 @@ class Game {
   private async expectRest(): Promise<void> {
     const { world, referee } = this;
     const isAllWell = () =>
-      world.neon.liveTimelines.every((timeline) => isHealthy(world, timeline) && !hasBegunAgain(world, timeline));
+      world.neon.liveTimelines.every((timeline) => needsNoAlarm(world, timeline) && !hasBegunAgain(world, timeline));
     const activity = () =>
       `${this.outcome()}, ${referee.counts.fences} fences, ${isAllWell() && referee.counts.writes}`;
     for (const endMs = world.time.nowMs + HEALING_S * 1_000; world.time.nowMs < endMs;) {

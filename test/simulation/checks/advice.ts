@@ -6,7 +6,7 @@ import type { Piece } from '../person/reading.ts';
 import type { World } from '../world.ts';
 import type { Findings } from './findings.ts';
 import type { Reports } from './reports.ts';
-import { describeReplicas, hasAllData, isHealthy, isUnderWay, rescueOf } from './truth.ts';
+import { describeReplicas, hasAllData, needsNoAlarm, isUnderWay, rescueOf } from './truth.ts';
 
 /** Each further fault that strikes before the incident is over may take one more. */
 const PIECES_MAX = 5;
@@ -80,7 +80,7 @@ export class AdviceChecks {
 
   check(): void {
     const { world } = this;
-    const isWell = () => world.neon.liveTimelines.every((each) => isHealthy(world, each));
+    const isWell = () => world.neon.liveTimelines.every((each) => needsNoAlarm(world, each));
     if (world.resources.saysSafe && isWell()) this.incident = { faults: 0, pieces: [] };
     if (world.resources.saysSafe && this.isLossNamed) Object.assign(this, { last: undefined, isLossNamed: false });
     for (const each of world.neon.liveTimelines) this.checkMembersPatch(each);

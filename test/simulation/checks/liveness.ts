@@ -18,7 +18,7 @@ import {
   hasGoneBack,
   hasLeftovers,
   isAbsent,
-  isHealthy,
+  needsNoAlarm,
   isUnderWay,
   rescueOf,
   revenantsOf,
@@ -79,7 +79,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
     else if (world.moves.some(({ from }) => timeline.members.includes(from))) yield found('a timeline is not moved');
   }
 
-  if (!neon.liveTimelines.every((timeline) => isHealthy(world, timeline))) return;
+  if (!neon.liveTimelines.every((timeline) => needsNoAlarm(world, timeline))) return;
   const mixedCount = neon.liveTimelines.filter((each) => hasDiskFromBeforeSeeds(world, each)).length;
   const { degraded = 0 } = resources.status.timelines ?? {};
   if (neon.liveTimelines.some((each) => hasBegunAgain(world, each) || lacksSurvivorsTail(world, each))) return;

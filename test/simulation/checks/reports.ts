@@ -18,7 +18,7 @@ import {
   hasDiskFromBeforeSeeds,
   hasEnoughWitnesses,
   hasLeftovers,
-  isHealthy,
+  needsNoAlarm,
   isUnderWay,
   rescueOf,
   revenantsOf,
@@ -83,7 +83,7 @@ export class Reports {
     const isCalm =
       knowledge.watched(
         'calm',
-        neon.liveTimelines.every((each) => isHealthy(world, each) && !dependsOnPageserver(world, each)) &&
+        neon.liveTimelines.every((each) => needsNoAlarm(world, each) && !dependsOnPageserver(world, each)) &&
           !isBranchReported,
       ) > ROUND_S;
     const isStuck = neon.pageserver?.takesNoWal === true && resources.condition('PageserverStuck') === 'True';

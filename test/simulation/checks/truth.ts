@@ -89,8 +89,12 @@ export function seemsDetached({ neon }: World, timeline: Timeline, members = tim
 
 export function isHealthy(world: World, timeline: Timeline): boolean {
   const isConnected = (timeline.compute?.cutOffFrom.length ?? 0) === 0 && !seemsDetached(world, timeline);
-  const isWhole = hasAllData(world, timeline) && !hasShardOfOtherHistory(world, timeline);
-  return isConnected && isWhole && timeline.members.every(world.neon.isReachable);
+  return isConnected && hasAllData(world, timeline) && timeline.members.every(world.neon.isReachable);
+}
+
+/** Only a check that forbids an alarm may ask this. A check of the word "Safe" has to use {@link isHealthy}, or it would skip such shards. */
+export function needsNoAlarm(world: World, timeline: Timeline): boolean {
+  return isHealthy(world, timeline) && !hasShardOfOtherHistory(world, timeline);
 }
 
 /** One shard has read WAL that the replicas have since replaced. It can never read on, however complete the replicas are. */
