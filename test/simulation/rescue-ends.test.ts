@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
 import { type Hour, hour, TYPICAL } from './hour.ts';
+import { Proxy } from './machine/proxy.ts';
+import { PAGESERVER_URL } from './neon/pageserver.ts';
 import { snapshotOf } from './neon/safekeeper.ts';
 
 // One decision is enough, and a rescue ends only where a compute can start.
@@ -200,4 +202,38 @@ test('the refill of a hollow replica does not wait for ever for an election to e
     await it.world.pass(120);
     expect(it.timelines[0]!.acknowledged.end).toBeGreaterThan(stuckAt);
     expect(it.describe()).toContain('run restore --repair');
+  }));
+
+test('a new operator never calls seeds safe if a deleted rescue has not written the record that Postgres needs', () =>
+  hour({ ...ONE, isProtected: false, forgetsPrevious: true }, async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    // No commit is lost, so that nothing but the missing record is wrong with the seeds.
+    await it.stopComputes();
+    await world.pass(150);
+    pageserver.upload();
+    pageserver.of(timeline).lacksPrevious = true;
+    it.strike(ALL, 'Empty', () => pageserver.crash());
+    await it.untilPlanned();
+    const left = it.whatIsLeft();
+    it.decide();
+    for (let tries = 0; tries < 20_000 && world.neon.holdersOf(timeline).length < 3; tries++) await world.pass(0.01);
+    world.resources.deleteObject(timeline);
+    await world.pass(90);
+    world.operator.kill();
+    world.resources.deleteObject(timeline);
+    expect([world.neon.holdersOf(timeline), pageserver.isStartable(timeline)]).toEqual([ALL, false]);
+
+    // The safekeepers respond before the pageserver does.
+    const slow = new Proxy(world.time);
+    slow.react = () => ({ kind: 'Delay', delayMs: 500 });
+    world.network.proxyOf = (origin) => (origin === PAGESERVER_URL ? slow : undefined);
+    world.operator.start();
+    for (let tries = 0; tries < 600; tries++) {
+      await world.pass(0.1);
+      expect(world.resources.saysSafe, it.describe()).toBe(false);
+    }
+    expect(it.describe()).toContain('An earlier rescue was interrupted');
+    await it.decideUntilSafe();
+    await it.expectToGoOn(left);
   }));
