@@ -103,7 +103,10 @@ export async function decide(session: Session, shown: OpenProposal, decision: De
   }
 }
 
-/** Writes only if the object, status included, has not changed since it was read. */
+/**
+ * Sets the annotation, or removes it if `value` is null. The write fails with a conflict if the timeline has changed
+ * since it was read, even if only its status has.
+ */
 function annotate(
   client: KubeClient,
   { metadata }: SafekeeperTimeline,

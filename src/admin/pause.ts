@@ -56,7 +56,10 @@ export async function resume(session: Session, target: Target): Promise<void> {
   console.warn(describeAdvice({ text, action: { kind: 'Resume', of: 'Cluster' }, note: why }, address));
 }
 
-/** Writes only if the object has not changed since it was read, and tries again while others write it. */
+/**
+ * Patches the object, provided that it has not changed since it was read. After a conflict, reads the object again and
+ * retries.
+ */
 async function patch(
   { client, signal }: Session,
   found: FoundObject,

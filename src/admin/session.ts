@@ -22,7 +22,7 @@ export interface Console {
   print(line: string): void;
   /** Prints warnings, and what people should read before they confirm. */
   warn(line: string): void;
-  /** Undefined when there is nobody to ask. */
+  /** Prompts the user for a line of input. Undefined if standard input is not a terminal. */
   readonly ask: ((question: string) => Promise<string | undefined>) | undefined;
 }
 

@@ -35,7 +35,7 @@ interface AgentFlags extends CredentialFlags, LimitFlags {
 
 const LOOPBACK = /^(127\.[0-9.]+|::1|localhost)$/;
 
-/** Limits for clients; times in milliseconds. */
+/** Limits that the agent's HTTP server puts on its clients. The timeouts are in milliseconds. */
 interface LimitFlags {
   readonly maxConnections: number;
   readonly maxBodyBytes: number;
@@ -45,8 +45,9 @@ interface LimitFlags {
 }
 
 /**
- * `safekeeper-operator agent`: serves a data directory until SIGTERM or SIGINT. When it was started with an IPC
- * channel, it sends `{kind: 'listening', url}` to its parent, and ends with it. Throws what prevents the start.
+ * `safekeeper-operator agent`: serves a data directory until SIGTERM or SIGINT. Throws if the agent cannot start. If
+ * the process was started with an IPC channel, it sends `{kind: 'listening', url}` to its parent, and stops when the
+ * parent ends.
  */
 export function agentCommand(): Command {
   const command = new Command('agent')
@@ -144,7 +145,7 @@ async function serve(flags: AgentFlags): Promise<void> {
   } catch (error) {
     if (error !== stop.reason) throw error;
   } finally {
-    // An open channel would keep the process running.
+    // An open IPC channel to the parent process would keep this process running.
     if (process.connected) process.disconnect?.();
   }
 }

@@ -27,7 +27,10 @@ interface CheckFlags extends NamespaceFlags {
   readonly patch?: boolean;
 }
 
-/** `check`: findings go to standard error, and what has to be applied to standard output. It changes nothing. */
+/**
+ * `check`: prints the findings on standard error, and the manifests or patch commands that the user should apply on
+ * standard output. The command itself changes nothing.
+ */
 export function checkCommand(program: string): Command {
   const command = addNamespaceOptions(
     new Command('check').description(
@@ -72,7 +75,7 @@ async function check(flags: CheckFlags): Promise<number> {
       for (const text of flags.patch === true ? await patchesOf(scope, checked, flags) : documents) output.add(text);
     }
   }
-  // What is applied must not be redacted.
+  // The user applies this output, so it must not go through `print`, which redacts text that looks like a secret.
   process.stdout.write(escapeControls([...output].join('')));
   return passes || flags.patch === true ? EXIT.done : EXIT.failed;
 }
@@ -142,7 +145,7 @@ async function outdatedOf(
   return await describeOutdated({ client, view, image, connectionArguments: connectionArguments(flags), signal });
 }
 
-/** Nothing is known to be wrong: a check has no result, or the set-up has not begun. */
+/** Reasons of findings that are not shown as faults: a check has no result, or there is no SafekeeperCluster yet. */
 const NOT_FAULTS: ReadonlySet<string> = new Set(['Undetermined', 'NoCluster']);
 
 function formatFindings({ title, findings, passed = [], notes = [] }: Checked, flags: CheckFlags): string {
@@ -155,7 +158,7 @@ function formatFindings({ title, findings, passed = [], notes = [] }: Checked, f
       NOT_FAULTS.has(reason) ? glyphs.unseen : glyphs.needsYou,
       `${reason}: ${forReader(message, reader)}`,
     ];
-    // A program that reads it gets one line for each finding.
+    // The output is not a terminal, so a program may be reading it. Print each finding on one line.
     if (width === Infinity) return `${glyph} ${text} ${glyphs.todo} ${fix}`;
     return [...fold(`${glyph} `, text, width), ...fold(`  ${glyphs.todo} `, fix, width)];
   });
@@ -170,7 +173,7 @@ function formatFindings({ title, findings, passed = [], notes = [] }: Checked, f
     .join('');
 }
 
-/** A command in backticks is never broken, so that it can be pasted. */
+/** Wraps `text` to `width` columns after `lead`. A command in backticks stays on one line, so that it can be pasted. */
 function fold(lead: string, text: string, width: number): string[] {
   const lines: string[] = [];
   for (const [word] of text.matchAll(/(?:`[^`]*`|\S)+/g)) {

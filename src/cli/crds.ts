@@ -21,7 +21,10 @@ export function crdFiles(): CrdFile[] {
   }));
 }
 
-/** For `kubectl apply -k`, and for deploy/, which includes the directory. */
+/**
+ * The kustomization.yaml that lists the CRD files. `kubectl apply -k` needs it, and so does deploy/, which includes the
+ * directory `crds/`.
+ */
 function kustomization(files: readonly CrdFile[]): CrdFile {
   const content = {
     apiVersion: 'kustomize.config.k8s.io/v1beta1',
@@ -31,7 +34,10 @@ function kustomization(files: readonly CrdFile[]): CrdFile {
   return { fileName: 'kustomization.yaml', text: `---\n${stringify(content)}` };
 }
 
-/** A CRD of any release is known by its name. A kustomization that differs has something of its owner's. */
+/**
+ * Whether a file with the content `present` may be overwritten. It may if it is empty or unchanged, or holds only the
+ * same CRD, from any release. A kustomization that differs from ours is kept, because it has the user's own content.
+ */
 function isReplaceable({ fileName, text }: CrdFile, present: string): boolean {
   if (present === '' || present === text) return true;
   const [, group, plural] = /^(.+)_(.+)\.yaml$/.exec(fileName) ?? [];
@@ -83,7 +89,8 @@ export function crdsCommand(): Command {
       const files = crdFiles();
       if (outputDir !== undefined) return await writeFiles(outputDir, files);
       process.stdout.write(files.map(({ text }) => text).join(''));
-      // `-o yaml` named a directory in 0.1.0, and the format in 0.1.1, whose users may be unable to write here.
+      // `-o yaml` meant the directory `yaml` in release 0.1.0, and the output format in 0.1.1, so do both. Failing to
+      // write the files is only a warning, because users who mean the format may be in a read-only directory.
       if (flags.output === 'yaml') {
         const outcome = await writeFiles('yaml', files).then(
           () => 'the directory yaml was written, too',

@@ -103,7 +103,7 @@ async function inspect(dataDirectory: string, flags: InspectFlags): Promise<numb
     return totals.problemCount === 0 ? 0 : 1;
   } catch (error) {
     if (!output.closed.aborted) throw error;
-    // As after "| head": nobody reads a message.
+    // The reader has closed the pipe, as `| head` does. Exit without an error message.
     if (errorCode(output.closed.reason) === 'EPIPE') return 1;
     throw output.closed.reason;
   }
@@ -159,7 +159,7 @@ async function show(
   }
 }
 
-/** From the argument or the option. Throws a Failure `BadUsage`. */
+/** The data directory, given either as the argument or with `--data-dir`. Throws a Failure `BadUsage`. */
 async function directoryOf(argument: string | undefined, option: string | undefined): Promise<string> {
   if (argument !== undefined && option !== undefined)
     throw badUsage('give the data directory once, with or without --data-dir');

@@ -65,7 +65,7 @@ interface InstallFlags extends OutgoingFlags {
 const PIPE = '-';
 const UNKNOWN_TIMEOUT_MS = 5 * 60_000;
 
-/** Failures that refuse the installation for safety. */
+/** Reasons of Failures that count as a refusal for safety (exit code 3). */
 const REFUSALS: ReadonlySet<string> = new Set([
   'Refused',
   'DataDirectoryLocked',
@@ -77,8 +77,9 @@ const REFUSALS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * `safekeeper-operator install`: puts an archive into a data directory whose safekeeper is not running. Exit code 3
- * when the peers do not show that this is safe, or when something is in its place. Nothing is changed then.
+ * `safekeeper-operator install`: puts an archived timeline into a data directory whose safekeeper is not running. Exits
+ * with code 3, and changes nothing, if the peers do not show that this is safe, or if something is in the way, such as
+ * an existing replica of the timeline.
  */
 export function installCommand(): Command {
   const command = new Command('install')
@@ -199,7 +200,7 @@ async function openInput(file: string, memory: TransferMemory): Promise<Input> {
         : new Failure('ArchiveUnreadable', `standard input cannot be read: ${describeError(cause)}`, { cause }),
   };
   if (isPipe) return { body: process.stdin, watch, sizeBytes: undefined };
-  // Without a resolved path the error names the file as given.
+  // If symbolic links cannot be resolved, go on with the given path, so that the error from opening it names that path.
   const path = await realpath(file).catch(() => resolve(file));
   return { ...(await openArchiveFile(nodeFileSystem, path, memory)), watch };
 }
@@ -215,7 +216,7 @@ async function openRecovery(
     readonly ownTerm: Term;
   },
 ): Promise<OwnRecovery> {
-  // Checked before anything is unpacked.
+  // Measure the free space once, before the archive is unpacked.
   const space = await localSpace(() => nodeDiskUsage(own.dataDirectory), systemClock).measure(NEVER_ABORTED);
   const timeline = { tenantId, timelineId };
   return new OwnRecovery({

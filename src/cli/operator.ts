@@ -44,7 +44,7 @@ interface OperatorFlags extends NamespaceFlags {
 
 const NOT_CONNECTED = 'there is no connection to the API server yet';
 const LEASE_NAME = 'safekeeper-operator';
-/** Retries are spread by a fifth. */
+/** The leader election waits up to this multiple of `--lease-retry-period` between attempts, because of jitter. */
 const LEASE_RETRY_JITTER_MAX = 1.2;
 
 /**
@@ -191,7 +191,7 @@ async function operate(flags: OperatorFlags): Promise<number> {
     log.error({ error: errorText(error, flags.debug === true) }, 'Operator ended');
     return 1;
   } finally {
-    // An open channel would keep the process running.
+    // An open IPC channel to the parent process would keep this process running.
     if (process.connected) process.disconnect?.();
   }
 }
@@ -219,7 +219,10 @@ function parseServiceName(text: string): string {
   throw new InvalidArgumentError('It must be the name of a Service, for example safekeeper-operator-webhook.');
 }
 
-/** An operator without clusters is ready and quiet, also when its namespace is mistyped. */
+/**
+ * Logs a line if there is no SafekeeperCluster. Without that line, an operator with a mistyped namespace would be ready
+ * and show no sign of a problem.
+ */
 async function reportIdleness(
   client: KubeClient,
   namespace: string | undefined,
@@ -235,15 +238,18 @@ async function reportIdleness(
   if (items.length === 0) log.info({ namespace: namespace ?? 'all' }, 'There is no SafekeeperCluster yet');
 }
 
-/** Everybody who may write a SafekeeperCluster chooses addresses for the operator. */
+/**
+ * Says why the operator must not connect to an address; undefined if it may. Link-local addresses are refused because
+ * anybody who may write a SafekeeperCluster can choose the addresses to which the operator connects.
+ */
 function refuseLinkLocal(address: string): string | undefined {
   return isLinkLocal(address) ? 'is link-local: the operator connects there only with --allow-link-local' : undefined;
 }
 
 /**
- * The namespace to manage, or undefined for all. An unset variable in a script must not extend the operator to all
- * namespaces. Only without a lease an empty name means all, because it does in earlier versions. Throws a Failure
- * `BadUsage`.
+ * The namespace to manage, or undefined for all. An empty `--namespace` throws a Failure `BadUsage`, so that an unset
+ * variable in a script does not extend the operator to all namespaces. The exception is `--no-leader-elect`, where an
+ * empty name still means all namespaces, as in earlier releases.
  */
 function managedNamespace({ namespace, leaderElect }: OperatorFlags): string | undefined {
   if (namespace !== '') return namespace;
@@ -251,12 +257,17 @@ function managedNamespace({ namespace, leaderElect }: OperatorFlags): string | u
   return undefined;
 }
 
-/** Operators of different namespaces use different leases: neither replaces the other. */
+/**
+ * An operator that manages one namespace has a lease of its own, so that operators of different namespaces can lead at
+ * the same time.
+ */
 function leaseName(namespace: string | undefined): string {
   return namespace === undefined ? LEASE_NAME : `${LEASE_NAME}-${namespace}`;
 }
 
-/** Throws a Failure `BadUsage` for times that would let two operators lead, or none. */
+/**
+ * Checks the `--lease-*` durations. Throws a Failure `BadUsage` if they would let two operators lead at once, or none.
+ */
 function leaseTimes(flags: OperatorFlags): LeaseTimes {
   const { leaseDuration, leaseRenewDeadline, leaseRetryPeriod } = flags;
   if (leaseDuration > leaseRenewDeadline && leaseRenewDeadline > leaseRetryPeriod * LEASE_RETRY_JITTER_MAX) {

@@ -55,7 +55,8 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     asked !== undefined &&
     words.some((word) => word === '--help' || word === '-h') &&
     program.commands.every((command) => command.name() !== asked);
-  // With --help and an unknown command, commander would show the general help.
+  // For an unknown command with `--help`, commander would show the general help. Pass only the command, to get an
+  // error.
   return await execute(program, isUnknown ? [asked] : words);
 }
 
@@ -65,7 +66,10 @@ export async function runKubectlPlugin(argv: readonly string[]): Promise<number>
   return await runLoadedPlugin(kubectlProgram(), argv);
 }
 
-/** For a caller that cannot wait for an import, such as one in virtual time. */
+/**
+ * Like {@link runKubectlPlugin}, but the caller has already loaded the commands. A simulation in virtual time needs
+ * this, because it cannot wait for a dynamic import.
+ */
 export async function runLoadedPlugin(plugin: Command, argv: readonly string[]): Promise<number> {
   const program = withCommonOptions(plugin);
   const warn = (flag: string, command: string) =>
@@ -88,7 +92,7 @@ async function printCompletions(program: Command, words: readonly string[]): Pro
   return EXIT.done;
 }
 
-/** The program with the command `asked`, or with all commands when there is none of that name. */
+/** Builds the program with only the command `asked` loaded. If no command has that name, all commands are loaded. */
 export async function loadProgram(asked: string | undefined): Promise<Command> {
   const program = new Command(NAME).description('Restores lost replicas of Neon timelines on safekeepers');
   const all = Object.entries(GROUPS).flatMap(([group, commands]) =>
@@ -111,7 +115,8 @@ function withCommonOptions(program: Command): Command {
   program.configureOutput({ outputError: (text, write) => write(printableOutput(withoutSecretArgument(text))) });
   program.configureHelp({
     subcommandTerm: (command) => `${command.name()} ${command.usage()}`,
-    // On a usual terminal there are 38 columns beside the longest option.
+    // By default, commander does not wrap descriptions that get fewer than 40 columns. On a usual terminal, only 38 are
+    // left beside the longest option.
     minWidthToWrap: 30,
   });
   for (const command of [program, ...program.commands]) {
@@ -121,7 +126,10 @@ function withCommonOptions(program: Command): Command {
   return program.helpCommand(false).addCommand(helpCommand(program).helpGroup('Learn more:'));
 }
 
-/** Commander quotes a refused argument, in which nobody can tell where a password ends. */
+/**
+ * Removes the invalid argument that commander quotes in its error, if that argument may contain a secret. All of it is
+ * removed, because in a malformed value one cannot tell where a password ends.
+ */
 function withoutSecretArgument(error: string): string {
   return error.replace(/(?<=argument|value) '.*'(?= is invalid)/s, (quoted) =>
     /@|(secret|password|token|key)\w*\s*=/i.test(quoted) ? '' : quoted,

@@ -49,13 +49,16 @@ async function report(flags: ReportFlags): Promise<void> {
   print(process.stderr, summary(file === STDOUT ? 'The report' : file, sections));
 }
 
-/** Never replaces a file, because it may be a report that cannot be repeated. */
+/**
+ * Writes the report to a new file. An existing file is never replaced, because it may be an earlier report that cannot
+ * be collected again.
+ */
 async function write(file: string, text: string): Promise<void> {
   try {
     await writeFile(file, text, { flag: 'wx', mode: 0o600 });
   } catch (cause) {
     const exists = errorCode(cause) === 'EEXIST';
-    // A part of a report would pass for a whole one.
+    // Remove a partly written file, which could be mistaken for a complete report.
     if (!exists) await rm(file, { force: true }).catch(() => undefined);
     const problem = exists ? 'it exists already: name another one with --to' : describeError(cause);
     throw new Failure('ReportNotWritten', `${file} cannot be written: ${problem}`, { cause });

@@ -35,16 +35,25 @@ import { createRestoreView, type RestoreView } from './restore/view.ts';
 import { keepHeapSmall } from './process/v8-tuning.ts';
 import { stopSignal } from './process/stop-signal.ts';
 
-/** The safekeeper is running, or the directory belongs to another one. */
+/**
+ * Reasons of Failures that count as a refusal (exit code 3): the safekeeper is running, or the data directory belongs
+ * to another safekeeper.
+ */
 const REFUSALS: ReadonlySet<string> = new Set(['DataDirectoryLocked', 'DirectoryNotEmpty', 'SafekeeperIdConflict']);
 
-/** Connections for lists and ids of peers, beside those for timelines. */
+/** Extra connections to each peer, for reading its id and its list of timelines while the other connections copy. */
 const SPARE_CONNECTIONS = 4;
 
-/** What the check of a disk may add to each start of a safekeeper. */
+/**
+ * The time limit for checking the replicas on the disk, without `--deep`. The check delays every start of the
+ * safekeeper.
+ */
 const CHECK_TIMEOUT_MS = 750;
 
-/** Each brings libraries that only its option needs, and the safekeeper waits while they are loaded. */
+/**
+ * Modules that are loaded only if their option is given. They import further libraries, and loading those delays the
+ * start of the safekeeper.
+ */
 const onDemand = {
   textfile: () => import('../restore/textfile.ts'),
   kube: () => import('./options/kube-options.ts'),
@@ -67,7 +76,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   const peerUrls = roster !== undefined && flags.peer.length === 0 ? [] : peerUrlsOf(flags);
   if (flags.storageControllerTokenPath !== undefined && flags.storageController === undefined)
     throw badUsage('--storage-controller-token-path is the token for --storage-controller, which is not given');
-  // Log lines would disturb the picture.
+  // Log nothing if the log would go to a terminal while the live progress display is being redrawn there.
   const tearsPicture = canRedraw(process.stdout, process.env) && process.stderr.isTTY;
   const log = createLogger(tearsPicture ? 'silent' : flags.logLevel);
   const stop = stopSignal();
@@ -184,8 +193,9 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
 }
 
 /**
- * Runs the restore and prints its result: text on a terminal, otherwise one line of JSON. People read a pod's log, too, so
- * there the text follows on standard error. Throws only for bad usage.
+ * Runs the restore, prints its result and returns the exit code. The result is text on a terminal, and otherwise one
+ * line of JSON. In a pod, the text also follows on standard error, because people read the pod's log too. Throws only
+ * for bad usage.
  */
 async function tell(
   view: RestoreView,
@@ -236,7 +246,7 @@ async function openClaims({ peerClaim: template, ownUrl }: RestoreFlags, log: Lo
   return openPeerClaims({ template, ownUrl, access: kube.accessOf({}), runtime: kube.interactiveRuntime(), log });
 }
 
-/** Its token is not the safekeepers'. */
+/** Opens a separate HTTP client for the storage controller, which needs a different token than the safekeepers. */
 async function openControllerHttp(flags: RestoreFlags, log: Logger): Promise<HttpClient | undefined> {
   if (flags.storageController === undefined) return undefined;
   const { STORAGE_CONTROLLER_TOKEN: token } = process.env;

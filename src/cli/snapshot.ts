@@ -55,12 +55,15 @@ interface SnapshotFlags extends OutgoingFlags {
 
 const PIPE = '-';
 
-/** A safekeeper on the directory would continue to write. */
+/**
+ * Reasons of Failures that count as a refusal (exit code 3). A safekeeper that runs on the data directory would keep
+ * writing while the snapshot is read.
+ */
 const REFUSALS: ReadonlySet<string> = new Set(['DataDirectoryLocked']);
 
 /**
- * `safekeeper-operator snapshot`: writes a timeline of a safekeeper, an agent or a data directory to a tar file,
- * completely or not at all. Throws what prevents that.
+ * `safekeeper-operator snapshot`: writes one timeline to a tar file, from a safekeeper, an agent, a data directory or
+ * remote storage. The file is written completely or not at all. Throws if it cannot be written.
  */
 export function snapshotCommand(): Command {
   const command = new Command('snapshot')
@@ -181,7 +184,7 @@ async function run(id: TenantTimelineId, flags: SnapshotFlags, signal: AbortSign
 interface PassedRemote extends PassedArchive {
   readonly left?: {
     readonly fromLsn: Lsn;
-    /** What is not in the file, for people. */
+    /** Descriptions of the WAL that the file lacks, for people. */
     readonly missing: string[];
   };
 }
@@ -226,12 +229,18 @@ async function writeToPipe(
   return passed;
 }
 
-/** Undefined for anything but the URL of remote storage. Throws a Failure `InvalidRemoteStorage` for a wrong one. */
+/**
+ * Parses `--from` if it names remote storage, and otherwise returns undefined. Throws a Failure `InvalidRemoteStorage`
+ * if it names remote storage but is malformed.
+ */
 function remoteLocationOf(from: string): RemoteStorageLocation | undefined {
   return isRemoteStorage(from) ? parseRemoteStorageLocation(from) : undefined;
 }
 
-/** The URL without a trailing slash; undefined for a directory. Throws a Failure `BadUsage` for anything else. */
+/**
+ * Parses `--from` as a server's URL, without a trailing slash. Returns undefined if it names a directory. Throws a
+ * Failure `BadUsage` if it looks like an address, but is not a valid URL.
+ */
 function urlOf(from: string): string | undefined {
   const url = parseServerUrl(from);
   if (url !== undefined || (!from.includes('://') && !(lacksScheme(from) && !existsSync(from)))) return url;

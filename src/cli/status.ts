@@ -49,21 +49,21 @@ export interface StatusFlags extends NamespaceFlags {
 
 /** How the command was called. */
 export interface StatusInvocation {
-  /** `kubectl safekeepers`, which begins suggested commands. */
+  /** The program's name, with which suggested commands begin, for example `kubectl safekeepers`. */
   readonly program: string;
-  /** Commands that a misspelled argument may stand for. */
+  /** Names of commands to suggest if an argument names no object, because it may be a misspelled command. */
   readonly commands: readonly string[];
 }
 
 const STANDALONE = 'safekeeper-operator';
 const NO_TERMINAL = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
-/** SIGINT is the normal end of a watch. */
+/** The exit code of `--watch`. A watch normally ends by SIGINT, for which shells report this code. */
 const INTERRUPTED = 130;
 
 /**
  * `safekeeper-operator status` and `kubectl safekeepers`: show the redundancy of clusters, then of timelines, the worst
- * first. Exit code 0 when everything is redundant, also what is not shown; 1 when something is not, or the API cannot
- * be read; 2 for bad usage; 130 when a watch is interrupted.
+ * first. The exit code is 0 if everything is redundant, including objects beyond the limit that are not shown. It is 1
+ * if something is not redundant or the API cannot be read, 2 for bad usage, and 130 when a watch is interrupted.
  */
 export function statusCommand(): Command {
   return addStatusOptions(new Command('status'), { program: STANDALONE, commands: [] });
@@ -142,7 +142,7 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
     warn(notices);
     return areAllRedundant && !notices.some(isAbsent) ? 0 : 1;
   }
-  // With all objects in memory, only the shown part of each is kept.
+  // `--all` keeps every timeline in memory, so reduce each one to the fields that are shown.
   const transform = (timeline: SafekeeperTimeline) => (flags.all === true ? shownPart(scope, timeline) : timeline);
   const reading = readOverview(client, scope, { limit: limitOf(flags), transform, commands }, signal);
   const [seen, notices] = await Promise.all([reading, operators.check()]);
@@ -154,7 +154,8 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
     const { columns, rows } = process.stdout.isTTY ? sizeOf(process.stdout) : NO_TERMINAL;
     const context = viewContext(flags, invocation, scope, columns, clock.wallTimeMs());
     const lines = reportLines(overview, context);
-    // Repeats the first lines at the end when they have scrolled away.
+    // If the output is longer than the screen, a notice at its top that no operator is running scrolls away. Repeat
+    // that notice at the end.
     const repeated = lines.length < rows ? [] : notices.filter(isAbsent).flatMap((each) => noticeLines(each, context));
     printLines([...lines, ...(repeated.length === 0 ? [] : [[], ...repeated])]);
   }
@@ -162,7 +163,9 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
   return isAllRedundant(overview) ? 0 : 1;
 }
 
-/** For outputs whose format has no place for notices. */
+/**
+ * Prints notices about the operator on standard error. Used if they cannot be part of the output, as with JSON or YAML.
+ */
 function warn(notices: readonly OperatorNotice[]): void {
   for (const notice of notices) print(process.stderr, `${describeNotice(notice, systemClock.wallTimeMs())}\n`);
 }

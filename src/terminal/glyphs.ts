@@ -11,7 +11,7 @@ export interface Glyphs {
   readonly redundant: string;
   /** Before a suggested command. */
   readonly todo: string;
-  /** Before a lag. */
+  /** Precedes the number of bytes by which a replica is behind. */
   readonly minus: string;
 }
 

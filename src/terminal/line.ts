@@ -10,7 +10,9 @@ export interface Span {
 
 export type Line = readonly Span[];
 
-/** Far longer than any line, and short enough to be measured quickly. */
+/**
+ * Text is cut to this length before its width is measured. That is far longer than any line, and keeps measuring fast.
+ */
 const MEASURED_LENGTH_MAX = 4_096;
 
 export function span(text: string, style: Style): Span {
@@ -39,7 +41,7 @@ export function padStart(text: string, width: number): string {
   return ' '.repeat(Math.max(0, width - widthOf(text))) + text;
 }
 
-/** The longest beginning that fits, without cutting a character in two. */
+/** The longest prefix of `text` that fits into `width` columns, without cutting a character in two. */
 export function takeColumns(text: string, width: number): string {
   const measured = text.slice(0, MEASURED_LENGTH_MAX);
   if (widthOf(measured) <= width) return measured;
@@ -73,7 +75,10 @@ export function clipLine(line: Line, width: number, ellipsis: string): Line {
   return [...clipped, span(ellipsis, 'dim')];
 }
 
-/** Keeps both ends of a name: cluster and tenant are at the beginning, the timeline at the end. Names are ASCII. */
+/**
+ * Shortens an ASCII name by replacing its middle with the ellipsis. Both ends are kept, because the name of a
+ * SafekeeperTimeline begins with its cluster and tenant, and ends with its timeline.
+ */
 export function shortenName(name: string, width: number, ellipsis: string): string {
   if (name.length <= width) return name;
   const tail = Math.floor((width - 1) / 2);
@@ -105,7 +110,7 @@ export function wrapWords(words: readonly string[], gap: string, width: number):
   return line === '' && lines.length > 0 ? lines : [...lines, line];
 }
 
-/** Wraps a text after `lead`, with further lines below its first one. */
+/** Wraps `text` to `width` columns. The first line begins with `lead`, and the others are indented by its width. */
 export function foldAfter(lead: string, text: string, width: number): string[] {
   if (width === Infinity) return [lead + text];
   const indent = widthOf(lead);
@@ -113,7 +118,10 @@ export function foldAfter(lead: string, text: string, width: number): string[] {
   return [lead + first, ...rest.map((line) => ' '.repeat(indent) + line)];
 }
 
-/** The same for the last column of a line, which follows at least two spaces. */
+/**
+ * Wraps the last column of a table row, and indents the further lines to that column. Columns are separated by two or
+ * more spaces.
+ */
 export function foldColumns(line: string, width: number): string[] {
   const [lead = ''] = /^ *(?:\S+(?: \S+)* {2,})*/.exec(line) ?? [];
   return foldAfter(lead, line.slice(lead.length), width);

@@ -3,7 +3,7 @@ import { delimiter, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shellWord } from '../base/text.ts';
 
-/** The used parts of a `tty.WriteStream` or another stream. */
+/** The members of a `tty.WriteStream`, or of another stream, that this program uses. */
 export interface Output {
   readonly isTTY?: boolean;
   readonly columns?: number;
@@ -20,7 +20,10 @@ export interface ScreenSize {
 
 const DEFAULT_SIZE: ScreenSize = { columns: 80, rows: 24 };
 
-/** Size of a terminal. A pseudo terminal without a size has 0 columns and rows. */
+/**
+ * The size of a terminal. Falls back on the default, because a pseudo terminal without a size reports 0 columns and
+ * rows.
+ */
 export function sizeOf({ columns, rows }: Output): ScreenSize {
   return { columns: (columns ?? 0) || DEFAULT_SIZE.columns, rows: (rows ?? 0) || DEFAULT_SIZE.rows };
 }
@@ -42,10 +45,10 @@ export function canRedraw(output: Output, { TERM }: Environment): boolean {
 
 const NAME = 'safekeeper-operator';
 
-/** Begins suggested commands: the program's name if a shell finds it, otherwise `node` with its path. */
+/** How to call this program in a suggested command: by its name if it is on the PATH, otherwise as `node <script>`. */
 export function ownCommand(environment = process.env, directory = process.cwd()): string {
   const isFound = (environment.PATH ?? '').split(delimiter).some((path) => path !== '' && existsSync(join(path, NAME)));
-  // Next to this file in the bundle. A source tree has none.
+  // In the built bundle, the program's script is next to this file. When running from the sources, there is no script.
   const script = fileURLToPath(new URL(`${NAME}.js`, import.meta.url));
   if (isFound || !existsSync(script)) return NAME;
   const path = relative(directory, script);

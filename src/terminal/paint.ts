@@ -8,7 +8,10 @@ export type Colors = ReturnType<typeof createColors>;
 /** Turns a line into text for an output. */
 export type Painter = (line: Line) => string;
 
-/** Colours for an output: on a terminal unless NO_COLOR (https://no-color.org) is set, elsewhere with FORCE_COLOR. */
+/**
+ * The colour functions for an output. Colours are on for a terminal. FORCE_COLOR turns them on for any output (or off,
+ * if it is 0), and NO_COLOR (https://no-color.org) always turns them off.
+ */
 export function colorsFor(output: Output, environment: Environment): Colors {
   return createColors(wantsColors(output, environment));
 }

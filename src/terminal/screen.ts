@@ -10,8 +10,8 @@ const ERASE_BELOW = '\u001B[J';
 const CLEAR = '\u001B[2J\u001B[H';
 
 /**
- * A picture that is redrawn in place. The last one stays on the terminal. Lines must be narrower than the terminal, and
- * fewer than its rows.
+ * A block of lines on a terminal that each `draw` replaces in place. The last block stays visible afterwards. The lines
+ * must be narrower than the terminal, and fewer than its rows.
  */
 export class Screen implements Disposable {
   private readonly output: Output;
@@ -31,7 +31,8 @@ export class Screen implements Disposable {
 
   draw(lines: readonly Line[]): void {
     const { columns, rows } = this.size();
-    // A terminal that became smaller has wrapped or scrolled the picture, whose beginning is then unknown.
+    // If the terminal has shrunk, it has wrapped or scrolled the previous lines. It is then unknown where they begin,
+    // so clear the whole screen.
     const isSmaller = columns < this.drawn.columns || rows <= this.drawn.lines;
     const back = isSmaller ? CLEAR : cursorUp(this.drawn.lines);
     const text = lines.map((line) => `${this.paint(line)}${ERASE_LINE_END}\n`).join('');
@@ -51,8 +52,8 @@ function cursorUp(lines: number): string {
 const REDRAW_INTERVAL_MS = 100;
 
 /**
- * A picture that is redrawn in place ten times a second. `compose` returns lines that fit into the size. Disposing it
- * leaves the last one on the terminal.
+ * Starts a live display, which is redrawn in place ten times a second. `compose` has to return lines that fit the given
+ * size. Disposing the display draws it a last time, and leaves it on the terminal.
  */
 export function createLiveFrame(
   output: Output,

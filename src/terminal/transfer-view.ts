@@ -13,9 +13,9 @@ const ERASE_LINE_END = '\u001B[K';
 /** Shows a transfer while it is running. */
 export interface TransferView extends Disposable {
   readonly meter: TransferMeter;
-  /** What it is waiting for: a short sentence without a full stop, or undefined. */
+  /** Shows what the transfer is waiting for, as a short sentence without a full stop. Undefined ends the wait. */
   waiting(what: string | undefined): void;
-  /** The result: a sentence on a terminal, or a constant message with fields in a log. */
+  /** Shows the result. A terminal gets `sentence`, and a log gets the constant `message` with `fields`. */
   done(sentence: string, message: string, fields: Readonly<Record<string, unknown>>): void;
 }
 

@@ -18,11 +18,11 @@ export interface Choice {
   /** Timelines, and clusters with all their timelines. */
   readonly targets: readonly Target[];
   readonly selector: string | undefined;
-  /** Safekeepers that the person has given up. */
+  /** The ids of `--gone`: safekeepers that, according to the person, will never start on their old disks again. */
   readonly gone: readonly number[];
 }
 
-/** Something that a person has to do first. */
+/** A problem that a person has to deal with before a rescue can begin or go on, and a command that helps. */
 export interface Note {
   readonly problem: string;
   readonly command?: string | undefined;
@@ -189,8 +189,9 @@ export async function listTimelines(
 }
 
 /**
- * A plan that is refused because the pageserver does not respond counts as missing. A pageserver often restarts in the same incident as the
- * safekeepers, and needs some seconds to load its tenants.
+ * Whether the timeline has a rescue that is planned or under way. A plan that is refused because the pageserver does
+ * not respond counts as missing, so that the command waits for a better one. A pageserver often restarts in the same
+ * incident as the safekeepers, and needs some seconds to load its tenants.
  */
 function hasPlan({ status }: SafekeeperTimeline): boolean {
   const { phase = 'Done', refusal } = status?.rescue ?? {};
@@ -205,8 +206,9 @@ function isInTrouble(timeline: SafekeeperTimeline): boolean {
 }
 
 /**
- * Returns a test for timelines whose status is about to change. That is so if the status shows a safekeeper as unreachable that responds
- * again by now. It is also so if the rescue plan counts a safekeeper as absent whose pod the operator is only restarting.
+ * Returns a predicate that finds timelines whose status is about to change. There are two cases. The timeline's status
+ * shows a safekeeper as unreachable, but that safekeeper responds again. Or the rescue plan counts a safekeeper as
+ * absent, but the operator is only restarting its pod.
  */
 function outdatedIn(clusters: readonly SafekeeperCluster[]): (timeline: SafekeeperTimeline) => boolean {
   const entries = new Map(clusters.map(({ metadata, status }) => [metadata.name, status?.safekeepers ?? []]));
@@ -239,7 +241,10 @@ function isChanging({ metadata, status }: SafekeeperCluster): boolean {
   );
 }
 
-/** For timelines that may be lost too, but whose objects the operator has not written or updated in time. */
+/**
+ * The note about `count` further timelines that may need a rescue. The operator has not created or updated their
+ * SafekeeperTimelines while the command waited.
+ */
 function noteOnUnplanned(session: Session, count: number): Note {
   return {
     problem: `${countOf(count, 'more timeline')} may need a rescue, but the operator has not reported on ${count === 1 ? 'it' : 'them'} yet. When this command has ended, check the status, and run rescue again if the status asks for it.`,

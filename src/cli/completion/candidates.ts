@@ -23,17 +23,20 @@ export interface Completion {
   readonly files: boolean;
 }
 
-/** Options before the cursor, by their long names without dashes. */
+/** The values of the options that were typed before the cursor, by long name without the leading dashes. */
 export type GivenOptions = Readonly<Record<string, string>>;
 
-/** Arguments of a command that names objects. */
+/** The arguments typed so far, for a command that takes names of clusters or timelines. */
 export interface GivenNames {
   readonly before: readonly string[];
   /** The incomplete word. */
   readonly current: string;
 }
 
-/** Names of objects, prefixed with `TYPE/` if `current` is, or if a name alone would be ambiguous. */
+/**
+ * Lists the names of clusters and timelines to offer. Unless an earlier argument has given the type, clusters get the
+ * prefix `skc/`, and timelines get `skt/` if `current` contains a slash.
+ */
 export type NameSource = (
   completes: CompletedNames,
   names: GivenNames,
@@ -41,12 +44,12 @@ export type NameSource = (
 ) => Promise<readonly string[]>;
 
 const NOTHING: Completion = { candidates: [], files: false };
-/** Value names that stand for files. */
+/** Matches options and arguments whose value is a path, such as `--kubeconfig <file>`. */
 const FILE_VALUE = /file|path|dir/i;
 
 /**
- * Possible next words of a command line. `words` has no program name, and its last word may be incomplete. The result
- * comes from the commands themselves, so it is always up to date.
+ * Returns the completions for the last of `words`, which may be incomplete. `words` is the command line without the
+ * program's name. The candidates are read from the definitions of the commands, so they are always up to date.
  */
 export async function complete(program: Command, words: readonly string[], names: NameSource): Promise<Completion> {
   const before = joinAssignments(words.slice(0, -1));
@@ -67,14 +70,14 @@ export async function complete(program: Command, words: readonly string[], names
 interface Place {
   readonly command: Command;
   readonly operands: readonly string[];
-  /** After `--`. */
+  /** Whether the cursor is after `--`, where no word is an option any more. */
   readonly isOperandsOnly: boolean;
   /** The option whose value comes next. */
   readonly pending: Option | undefined;
   readonly given: GivenOptions;
 }
 
-/** Joins words that a shell has split at `=`. */
+/** A shell may split `--flag=value` into three words. This drops the `=`, which leaves `--flag value`. */
 function joinAssignments(words: readonly string[]): string[] {
   return words.filter((word, index) => word !== '=' || words[index - 1]?.startsWith('--') !== true);
 }
@@ -142,7 +145,8 @@ async function argumentsOf(place: Place, current: string, names: NameSource): Pr
   const candidates = [
     ...commands.map((each) => ({ value: each.name(), description: each.description() })),
     ...choices.map((value) => ({ value, description: '' })),
-    // An object with the name of a command needs its type where commands are possible.
+    // Leave out names that were already typed. Also leave out a name that would be read as a subcommand here: the user
+    // has to write such a name with its type.
     ...objects
       .filter((value) => !operands.includes(value) && !commands.some((each) => isCalled(each, value)))
       .map((value) => ({ value, description: '' })),
@@ -171,10 +175,13 @@ function takesValue(option: Option): boolean {
   return option.required || option.optional;
 }
 
-/** Nobody waits longer for a completion. */
+/** How long a completion waits for the API server. The user is waiting at the prompt, so it has to be short. */
 const TIMEOUT_MS = 2_000;
 
-/** Asks the API server that the command line selects. Returns no names when it does not respond quickly. */
+/**
+ * Lists names from the API server that the typed `--kubeconfig` and `--context` select. After an error or a timeout,
+ * returns the names that were read until then.
+ */
 const objectNames: NameSource = async (completes, { before, current }, { kubeconfig, context, namespace }) => {
   const flags = {
     ...(kubeconfig === undefined ? {} : { kubeconfig }),
@@ -184,7 +191,7 @@ const objectNames: NameSource = async (completes, { before, current }, { kubecon
   using deadline = startDeadline(TIMEOUT_MS, 'the list of names', NEVER_ABORTED);
   const names: string[] = [];
   try {
-    // After a type only names of that type are possible, without a prefix.
+    // If the first argument is a type, as in `skt NAME`, offer only names of that type, without a prefix.
     const [kind, another] = parseTargets(before.slice(0, 1)).kinds;
     if (another !== undefined) return names;
     const access = accessOf(flags, { isAttended: false, timeoutMs: TIMEOUT_MS });
@@ -208,7 +215,7 @@ const objectNames: NameSource = async (completes, { before, current }, { kubecon
       return isWanted ? `${prefix}${metadata.name}` : undefined;
     });
   } catch {
-    // Returns what was read so far, because an error would disturb the command line.
+    // Ignore the error, because a message would disturb the line that the user is typing.
   }
   return names;
 };

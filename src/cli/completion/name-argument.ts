@@ -1,9 +1,12 @@
 import { Argument } from 'commander';
 
-/** Objects that an argument may name. `proposed` and `forced` are timelines with such a proposal. */
+/**
+ * Which objects shell completion offers for an argument. `any`: all clusters and timelines. `proposed`: timelines with
+ * a proposal that waits for `approve`. `forced`: timelines with a proposal that waits for `force-donor`.
+ */
 export type CompletedNames = 'any' | 'proposed' | 'forced';
 
-/** An argument that names an object, for completion. */
+/** An argument that names clusters or timelines. Shell completion offers their names for it. */
 export class NameArgument extends Argument {
   readonly completes: CompletedNames;
 

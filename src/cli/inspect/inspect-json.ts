@@ -79,7 +79,7 @@ function findingToJson(finding: Finding, replica?: Replica) {
   return { kind, severity: severityOf(finding), message: explainFinding(finding, replica), ...rest };
 }
 
-/** With names in snake case, and LSNs as strings. */
+/** Converts a value for the JSON output: field names become snake case, and LSNs become strings like `0/1A2B3C4`. */
 function toJson(value: unknown, name = ''): unknown {
   if (typeof value === 'bigint') return /lsn$/i.test(name) ? formatLsn(value as Lsn) : value;
   if (Array.isArray(value)) return value.map((item) => toJson(item, name));

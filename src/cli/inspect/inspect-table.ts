@@ -13,7 +13,10 @@ import { foldAfter, wrapWords } from '../../terminal/line.ts';
 import type { Colors } from '../../terminal/paint.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 
-/** After a recovery terms have 13 digits, and both are shown. An LSN has 17 characters at most. */
+/**
+ * The widths of the columns in `TITLES`. The term column shows two terms, and each can have 13 digits, because a fence
+ * derives its term from the time of day. An LSN has at most 17 characters.
+ */
 const WIDTHS = [65, 10, 29, 6, 17, 17, 9] as const;
 const TITLES = ['TENANT/TIMELINE', 'WAL', 'TERM (LOG)', 'GEN', 'COMMIT_LSN', 'END OF WAL', 'SEGMENTS'] as const;
 const INDENT = '    ';
@@ -132,7 +135,7 @@ function details(content: ControlFile, version: number): string[] {
 }
 
 function createdAt(seconds: bigint): string {
-  // The range of Date.
+  // A `Date` cannot represent a later time than this.
   return seconds <= 8_640_000_000_000n ? new Date(Number(seconds) * 1000).toISOString() : `${seconds} s after 1970`;
 }
 

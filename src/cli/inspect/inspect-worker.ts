@@ -1,5 +1,5 @@
 import { parentPort } from 'node:worker_threads';
 import { answerJobs } from '../../inspect/stretch-threads.ts';
 
-// A separate bundle, which `inspect` starts as a thread.
+// The entry point of the worker threads in which `inspect` checks WAL. It is built as a separate bundle.
 if (parentPort !== null) answerJobs(parentPort);

@@ -3,7 +3,7 @@ import { formatLsn } from '../../domain/lsn.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
 import type { RemoteWal } from '../../inspect/remote-wal.ts';
 
-/** For people. */
+/** Describes which WAL of the timeline is in remote storage, as text for people. */
 export function remoteLines(id: TenantTimelineId, where: string, wal: RemoteWal): string[] {
   const { ranges, partials, endLsn, otherCount } = wal;
   const title = `${formatTenantTimelineId(id)} in ${where}`;

@@ -10,12 +10,13 @@ import { checkInThisThread, StretchThreads } from '../../inspect/stretch-threads
 import type { RecordCheck } from '../../transfer/recipient/receive.ts';
 import { invalidSnapshot } from '../../transfer/transfer-failure.ts';
 
-/** One for each CPU core. */
+/** The default number of threads that check WAL: one for each CPU core, up to a limit. */
 export const STRETCH_THREADS = Math.min(availableParallelism(), limits.inspectThreadsMax);
 
 /**
- * Reads WAL in `threadCount` threads, which are started on demand. Disposing ends them. Their script is next to this
- * file in the bundle. In a source tree there is none, and this thread does the work.
+ * Returns a checker that reads WAL in `threadCount` worker threads. The threads start on demand, and end when the
+ * checker is disposed. Their script exists only in the built bundle. When the program runs from the sources, the
+ * calling thread does the work.
  */
 export function openStretchChecker(threadCount = STRETCH_THREADS): StretchChecker & AsyncDisposable {
   const script = new URL('inspect-worker.js', import.meta.url);
@@ -23,7 +24,7 @@ export function openStretchChecker(threadCount = STRETCH_THREADS): StretchChecke
   return Object.assign(checkInThisThread(nodeFileSystem), { [Symbol.asyncDispose]: () => Promise.resolve() });
 }
 
-/** Checks a received copy like `inspect --deep`. */
+/** Returns a check for a received copy of a timeline. It reads every WAL record, as `inspect --deep` does. */
 export function recordCheckBy(checker: StretchChecker): RecordCheck {
   return async ({ controlFile, segments }, directory, signal) => {
     if (segments === undefined) return;

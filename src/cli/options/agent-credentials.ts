@@ -18,7 +18,7 @@ export interface CredentialFlags extends OutgoingFlags {
   readonly tlsClientCa?: string;
 }
 
-/** Credentials for other safekeepers. */
+/** Paths of the credentials that this program uses in its requests to safekeepers. */
 export interface OutgoingFlags {
   readonly authTokenPath?: string;
   readonly sslCaFile?: string;
@@ -26,10 +26,13 @@ export interface OutgoingFlags {
   readonly clientKey?: string;
 }
 
-/** Safekeepers use the same variable when no file is given. */
+/**
+ * The environment variable with the token, used if there is no `--auth-token-path`. Neon's safekeepers read the same
+ * variable.
+ */
 const TOKEN_VARIABLE = 'SAFEKEEPER_AUTH_TOKEN';
 
-/** Options that safekeepers have keep their names. */
+/** Adds the agent's TLS and token options. An option that Neon's safekeeper also has keeps its name here. */
 export function addCredentialOptions(command: Command): Command {
   command
     .option(
@@ -42,7 +45,7 @@ export function addCredentialOptions(command: Command): Command {
   return addOutgoingOptions(command);
 }
 
-/** For all commands with requests to safekeepers. */
+/** Adds the TLS and token options of every command that sends requests to safekeepers. */
 export function addOutgoingOptions(command: Command): Command {
   return command
     .option('--auth-token-path <file>', `token for requests to other safekeepers; by default $${TOKEN_VARIABLE}`)
@@ -51,7 +54,10 @@ export function addOutgoingOptions(command: Command): Command {
     .option('--client-key <file>', 'private key of --client-cert (PEM)');
 }
 
-/** Credentials that an agent requires of its clients. Throws a Failure `BadUsage`. */
+/**
+ * Loads the agent's server certificate, and the keys and CAs with which it verifies clients. Throws a Failure
+ * `BadUsage`.
+ */
 export async function openIncoming(
   flags: CredentialFlags,
   log: Logger,
@@ -75,7 +81,7 @@ export async function openIncoming(
   };
 }
 
-/** Credentials for other safekeepers. Throws a Failure `BadUsage`. */
+/** Loads the token and the TLS files for requests to safekeepers. Throws a Failure `BadUsage`. */
 export async function openOutgoing(
   flags: OutgoingFlags,
   environment: Readonly<Record<string, string | undefined>>,
@@ -101,7 +107,10 @@ export async function openOutgoing(
   };
 }
 
-/** Adds the given options to a Failure about their files. */
+/**
+ * Calls `open`, which loads the credentials that `options` name. Rethrows a Failure as `BadUsage`, with the names of
+ * the options that the user has set in front of the message.
+ */
 async function naming<Value>(
   options: Readonly<Record<string, string | undefined>>,
   open: () => Value | Promise<Value>,

@@ -19,7 +19,7 @@ export interface NamespaceFlags extends ConnectionFlags {
   readonly namespace?: string;
 }
 
-/** Options that kubectl has keep their names. */
+/** Adds `--kubeconfig` and `--context`, which are named as in kubectl. */
 export function addConnectionOptions(command: Command): Command {
   return command
     .option(
@@ -33,7 +33,7 @@ export function addNamespaceOptions(command: Command): Command {
   return addConnectionOptions(command).option('-n, --namespace <name>', "namespace; by default the context's");
 }
 
-/** For commands with a person who can log in when a credential plugin asks. */
+/** How interactive commands run a kubeconfig's credential plugin: a person is there, and gets time to log in. */
 const ATTENDED: PluginTerms = { isAttended: true, timeoutMs: limits.kubeLoginTimeoutMs };
 
 export function accessOf({ kubeconfig, context }: ConnectionFlags, plugins = ATTENDED): AccessSource {
@@ -59,7 +59,9 @@ export function connectionOf(flags: ConnectionFlags): Connection {
   return { access, clock: systemClock, openClient: () => new KubeClient(access, interactiveRuntime()) };
 }
 
-/** Sends commands to a simulated API server, until the result is disposed. */
+/**
+ * For tests: makes {@link connectionOf} return this connection to a simulated API server, until the result is disposed.
+ */
 export function useConnection(connection: Connection): Disposable {
   simulated = connection;
   return { [Symbol.dispose]: () => void (simulated = undefined) };
@@ -75,7 +77,10 @@ export function interactiveRuntime(): Runtime {
   };
 }
 
-/** The given namespace, or the context's. As with kubectl, an empty one is none: variables of scripts may be unset. */
+/**
+ * The namespace of `--namespace`, or else that of the kubeconfig's context. As in kubectl, an empty `--namespace`
+ * counts as not given, because a script may pass an unset variable.
+ */
 export async function namespaceOf(flags: NamespaceFlags, access: AccessSource): Promise<string> {
   return isSet(flags.namespace) ? flags.namespace : ((await access.current()).namespace ?? 'default');
 }

@@ -7,12 +7,13 @@ import { nodeFileSystem } from '../../disk/node-file-system.ts';
 import { isCanonicalId } from '../../domain/ids.ts';
 import { CONTROL_FILE_NAME } from '../../safekeeper/control-file/control-file-codec.ts';
 
-/** Timelines that are checked to recognize a tenant's directory. */
+/** How many subdirectories are searched for a control file, to find out whether the given directory is a tenant's. */
 const TIMELINES_MAX = 8;
 
 /**
- * Resolves the links of a given data directory. Throws a Failure `BadUsage` when it does not exist, or when it belongs
- * to a tenant or a timeline. `canNarrow` means that the command has `--tenant` and `--timeline`.
+ * Returns the path of a data directory with symbolic links resolved. Throws a Failure `BadUsage` if the directory is
+ * missing or unreadable, or is the subdirectory of one tenant or timeline. Set `canNarrow` if the command has
+ * `--tenant` and `--timeline`: the error then suggests them.
  */
 export async function resolveDataDirectory(path: string, canNarrow = false): Promise<string> {
   let directory: string;
@@ -33,7 +34,7 @@ export async function resolveDataDirectory(path: string, canNarrow = false): Pro
 
 interface Part {
   readonly kind: 'tenant' | 'timeline';
-  /** The data directory that contains it. */
+  /** The data directory that contains the tenant's or timeline's directory. */
   readonly data: string;
   readonly options: string;
 }
@@ -55,9 +56,12 @@ async function findPart(directory: string, entries: readonly DirectoryEntry[]): 
   return undefined;
 }
 
-/** For a broken link the system only says that the link itself does not exist. */
+/**
+ * Says why `path` cannot be read. A broken symbolic link gets its own message, because the system's error would suggest
+ * that the link itself does not exist.
+ */
 async function whyNot(path: string, error: unknown): Promise<string> {
-  // Without a slash at the end, because that would follow the link.
+  // `resolve` removes a trailing slash, with which `readlink` would follow the link instead of reading it.
   const target = errorCode(error) === 'ENOENT' ? await readlink(resolve(path)).catch(() => undefined) : undefined;
   return target === undefined ? whyUnusable(error) : `it is a symbolic link to ${target}, which does not exist`;
 }

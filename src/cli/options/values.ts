@@ -67,7 +67,10 @@ export function parseSafekeeperOrPod(text: string): NamedSafekeeper {
   throw new InvalidArgumentError("It must be a safekeeper's id, for example 3, or the name of its pod.");
 }
 
-/** For the id of a tenant or a timeline to check. A second one would silently take the place of the first. */
+/**
+ * The parser for `--tenant` or `--timeline`. It refuses a repeated option with a different id, which would otherwise
+ * silently replace the first id.
+ */
 export function idArgument<Id>(parse: (text: string) => Id | undefined): (text: string, before?: Id) => Id {
   return (text, before) => {
     const id = parse(idDigits(text));
@@ -91,7 +94,10 @@ export function parseTimelineArgument(text: string): TenantTimelineId {
 /** An address with a port but without a path, like `safekeeper-1:7676`. */
 const HOST_AND_PORT = /^(\[[0-9a-f:.]+\]|[a-z0-9._-]+):[0-9]{1,5}\/*$/i;
 
-/** The URL of a server, with its scheme in lower case and without a trailing slash. A password is never sent. */
+/**
+ * Parses a server's URL. The result has its scheme in lower case and no trailing slash. A user and password are
+ * removed, so they are never sent.
+ */
 export function parseUrlArgument(text: string): string {
   const url = parseServerUrl(text.trim());
   if (url !== undefined) return url;
@@ -99,7 +105,9 @@ export function parseUrlArgument(text: string): string {
   throw new InvalidArgumentError(`It must be a URL such as ${example}.`);
 }
 
-/** Undefined when the text is not such a URL. */
+/**
+ * Like {@link parseUrlArgument}, but returns undefined unless the text is an HTTP(S) URL without query and fragment.
+ */
 export function parseServerUrl(text: string): string | undefined {
   if (!URL.canParse(text) || !/^https?:\/\/[^/?#]+[^?#]*$/i.test(text)) return undefined;
   return withoutUserInfo(text)
@@ -107,7 +115,7 @@ export function parseServerUrl(text: string): string | undefined {
     .replace(/\/+$/, '');
 }
 
-/** Whether the scheme of a URL is missing. */
+/** Whether the text is `host:port`, that is, a URL without its scheme. */
 export function lacksScheme(text: string): boolean {
   return HOST_AND_PORT.test(text);
 }
@@ -123,7 +131,10 @@ export function fencingOption(): Option {
     .default('Always');
 }
 
-/** `--remote-storage`, by default for commands that send or receive snapshots. */
+/**
+ * The option `--remote-storage`. `purpose` begins its help text; the default suits commands that send or receive
+ * snapshots.
+ */
 export function remoteStorageOption(
   purpose = 'remote storage of the safekeepers, needed for timelines that have some WAL only in that storage',
 ): Option {
@@ -158,7 +169,7 @@ export function parseListenAddress(text: string): ListenAddress {
   return { host: bracketed ?? (plain === '*' ? ALL_ADDRESSES : plain), port };
 }
 
-/** `--json`, and `-o json` as in `status`. {@link wantsJson} reads both. */
+/** Adds `--json` and its synonym `-o json`, which is how `status` spells it. {@link wantsJson} reads both. */
 export function addJsonOptions(command: Command): Command {
   return command
     .option('--json', 'print one JSON document instead of the table')

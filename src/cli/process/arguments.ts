@@ -1,15 +1,18 @@
 import type { Command, Option } from 'commander';
 
-// kubectl's ways to write flags, in the form that commander reads.
+// kubectl accepts ways of writing flags that commander does not, such as flags before the command, or `-n=neon`. This
+// file rewrites such command lines into the form that commander reads.
 
 const NARROWING = /^(-l|--(selector|field-selector|limit)(=|$))/;
 const READ_ONLY: ReadonlySet<string> = new Set(['status', 'check', 'inspect', 'report']);
 
 /**
- * The command line with its command first, so that every flag belongs to the command wherever it stands. `commands` are
- * the candidates; `root` knows the flags of a line without a command. Before a command that has no use for one of these,
- * it goes to `onIgnored`: a wrapper script may give them to every command. One that narrows stays, so that a command which changes
- * something refuses it.
+ * Moves the command's name to the front of `argv`, so that flags written before it belong to the command too.
+ * `commands` are the possible commands, and `root` has the flags of a command line without a command.
+ *
+ * A flag before the command that only `root` accepts is dropped and reported to `onIgnored`, because a wrapper script
+ * may pass the same flags to every command. There is one exception: a command that changes something keeps a flag that
+ * narrows the selection (`NARROWING`). That command then fails, instead of changing more than was meant.
  */
 export function commandFirst(
   argv: readonly string[],
@@ -36,7 +39,7 @@ export function commandFirst(
   return plainFlags(argv, root.options);
 }
 
-/** Each flag with its value. A group such as `-An` is taken apart. */
+/** Splits words into flags, each with its value if it takes one. Combined short flags such as `-An` are separated. */
 function singleFlags([word, ...rest]: readonly string[], options: readonly Option[]): string[][] {
   if (word === undefined) return [];
   const first = options.find(({ short }) => short === word.slice(0, 2));
@@ -60,7 +63,9 @@ function areOnlyFlags(words: readonly string[], options: readonly Option[]): boo
   return at === words.length;
 }
 
-/** Also of the last one in a group such as `-An`. */
+/**
+ * Whether the word after `word` is a flag's value. In combined short flags such as `-An`, only the last can take it.
+ */
 function takesNextWord(word: string, options: readonly Option[]): boolean {
   if (word.startsWith('--')) return options.find(({ long }) => long === word)?.required === true;
   const letters = word.startsWith('-') ? word.slice(1).split('') : [];
@@ -68,7 +73,7 @@ function takesNextWord(word: string, options: readonly Option[]): boolean {
   return first !== -1 && first === letters.length - 1;
 }
 
-/** Rewrites `-n=neon`, `--yes=true` and `--yes=false`. */
+/** Rewrites `-n=neon` to `-n neon`, and `--yes=true` to `--yes`. Drops `--yes=false`, and any `--yes` before it. */
 function plainFlags(argv: readonly string[], options: readonly Option[]): string[] {
   let groups: string[][] = [];
   for (let at = 0; at < argv.length; at++) {

@@ -6,21 +6,21 @@ export const EXIT = { done: 0, failed: 1, usage: 2, refused: 3, partly: 4 } as c
 
 const USAGE_REASONS: ReadonlySet<string | undefined> = new Set(['BadUsage', 'SafekeeperIdMissing']);
 
-/** Depends on the reason of a Failure; 1 for all other errors. */
+/** The exit code for an error: 2 for bad usage, 3 for a Failure `Refused`, and 1 for everything else. */
 export function exitCodeOf(error: unknown): number {
   const reason = error instanceof Failure ? error.reason : undefined;
   if (USAGE_REASONS.has(reason)) return EXIT.usage;
   return reason === 'Refused' ? EXIT.refused : EXIT.failed;
 }
 
-/** One line about an error. With `isDebug` also where it happened, and its causes. */
+/** Describes an error in one line. With `isDebug`, the stack traces of the error and its causes follow. */
 export function errorText(error: unknown, isDebug: boolean): string {
   const first = firstError(error);
   const text = describeError(first);
   return isDebug ? printableOutput([text, ...stacks(first)].join('\n')) : text;
 }
 
-/** The same for the terminal of a command that ends with the error. */
+/** The last message of a command that has failed: {@link errorText} after `error: ` or `refused: `. */
 export function finalText(error: unknown, isDebug: boolean): string {
   if (error instanceof AggregateError) return error.errors.map((each) => finalText(each, isDebug)).join('\n');
   const lead = exitCodeOf(error) === EXIT.refused ? 'refused: ' : 'error: ';
@@ -30,7 +30,9 @@ export function finalText(error: unknown, isDebug: boolean): string {
 
 const CAUSES_MAX = 8;
 
-/** Only stacks, because other properties of errors may be secret. */
+/**
+ * The stack traces of an error and its causes. Whole errors are not printed, because their properties may hold secrets.
+ */
 function stacks(error: unknown): string[] {
   const texts: string[] = [];
   for (let current = error; current instanceof Error && texts.length < CAUSES_MAX; current = current.cause) {
@@ -42,12 +44,13 @@ function stacks(error: unknown): string[] {
   return texts;
 }
 
-/** The exit code that a shell expects when nobody reads the output. */
+/** The exit code that a shell reports for a process killed by SIGPIPE, that is, when the reader has closed the pipe. */
 const BROKEN_PIPE = 141;
 
 /**
- * Ends the process with one line after an uncaught error, unless the error is one of this program: then a bug report
- * needs the stack trace. Ends it silently when nobody reads its output any more, unless somebody handles that.
+ * Installs the process's handlers for errors and warnings. An uncaught error ends the process with a one-line message.
+ * An error that is neither a Failure nor has an error code is a bug, so its stack trace is printed for the bug report.
+ * If the reader of standard output closes the pipe, the process ends silently, unless another listener handles that.
  */
 export function guardProcess(process: NodeJS.Process): void {
   const isDebug = process.argv.includes('--debug');
@@ -64,9 +67,12 @@ export function guardProcess(process: NodeJS.Process): void {
   });
 }
 
-/** Prints Node's own warnings as one line each, like log lines. Deprecations are for developers. */
+/**
+ * Prints each of Node's warnings as one JSON log line. Deprecation warnings are printed only with `--debug`, because
+ * they concern developers.
+ */
 function logWarnings(process: NodeJS.Process, isDebug: boolean): void {
-  // Respects Node's option to hide warnings.
+  // With `--no-warnings`, Node installs no listener of its own. Print nothing then either.
   if (process.listenerCount('warning') === 0) return;
   process.removeAllListeners('warning');
   process.on('warning', ({ name, message, stack }) => {
@@ -77,12 +83,15 @@ function logWarnings(process: NodeJS.Process, isDebug: boolean): void {
   });
 }
 
-/** Turns a Failure with one of the reasons into exit code 3. Returns other errors unchanged. */
+/**
+ * Turns a Failure with one of the `reasons` into a Failure `Refused`, whose exit code is 3. Returns other errors
+ * unchanged.
+ */
 export function asRefusal(error: unknown, reasons: ReadonlySet<string>): unknown {
   return error instanceof Failure && reasons.has(error.reason) ? refused(describeError(error), error) : error;
 }
 
-/** For a command that a signal ended before anything was `done` ("written"). */
+/** The error of a command that a signal has stopped early. `done` ends the message, as in "nothing was written". */
 export function interrupted(stop: AbortSignal, done: string): Failure {
   return new Failure('Interrupted', `interrupted (${String(stop.reason)}): nothing was ${done}`);
 }

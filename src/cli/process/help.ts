@@ -18,7 +18,9 @@ export function withExamples(command: Command, examples: readonly Example[], ...
   });
 }
 
-/** In the form of kubectl: each example can be copied as a whole, even if it has several lines. */
+/**
+ * Formats examples as kubectl does. A long command is continued with backslashes, so that it can be copied as a whole.
+ */
 function formatExamples(examples: readonly Example[], width: number): string {
   const blocks = examples.map(([commandLine, purpose]) => {
     const comment = wrapWords(purpose.split(' '), ' ', width - 4).map((line) => `  # ${line}`);
@@ -28,12 +30,15 @@ function formatExamples(examples: readonly Example[], width: number): string {
   return `Examples:\n${blocks.join('\n\n')}`;
 }
 
-/** Same width as commander's. */
+/** The width to which commander wraps the rest of the help text. */
 function widthOfHelp(): number {
   return (process.stdout.isTTY && process.stdout.columns) || HELP_WIDTH;
 }
 
-/** `help [command]`. Commander's own command shows the general help for any word. */
+/**
+ * `help [command]`. It replaces commander's own help command, which shows the general help for an unknown command
+ * instead of an error.
+ */
 export function helpCommand(program: Command): Command {
   const names = program.commands.map((command) => command.name());
   return new Command('help')

@@ -1,4 +1,4 @@
-/** Also in package.json, which npm only warns about. */
+/** The oldest supported major version of Node. package.json names it too, but npm only warns about an older Node. */
 const OLDEST = 26;
 
 /** Why this version of Node cannot run the program; undefined when it can. */

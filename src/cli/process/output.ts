@@ -1,20 +1,26 @@
 import { once } from 'node:events';
 import { printableOutput } from '../../base/text.ts';
 
-/** Writes text without colours, which may quote a server or a file. */
+/**
+ * Writes text that may quote a server or a file. Secrets are redacted and control characters are escaped, so the text
+ * cannot have colours.
+ */
 export function print(stream: NodeJS.WritableStream, text: string): void {
   stream.write(printableOutput(text));
 }
 
-/** A stream that is written as fast as its reader reads. */
+/** An output stream with backpressure: writing waits for a slow reader. */
 export interface Output {
   /** Aborted when nobody reads any more, as after `| head`. */
   readonly closed: AbortSignal;
-  /** Resolves when there is room for more. Rejects with the signal's reason. */
+  /** Resolves when the stream can take more text. Rejects if `signal` is aborted. */
   write(text: string, signal: AbortSignal): Promise<void>;
 }
 
-/** Afterwards errors of the stream only end its users, not the process. */
+/**
+ * Wraps a stream as an {@link Output}. From then on, an error of the stream aborts `closed` instead of ending the
+ * process.
+ */
 export function openOutput(stream: NodeJS.WriteStream): Output {
   const controller = new AbortController();
   stream.on('error', (error: Error) => controller.abort(error));

@@ -6,8 +6,8 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 let isStopping = false;
 
 /**
- * Aborted by SIGTERM, SIGINT, or the end of the parent if the process was started with an IPC channel. A second signal
- * kills the process.
+ * Returns a signal that is aborted by SIGTERM or SIGINT. If the process was started with an IPC channel, the end of its
+ * parent aborts it too. Receiving the same signal a second time kills the process.
  */
 export function stopSignal(): AbortSignal {
   const controller = new AbortController();
@@ -17,21 +17,22 @@ export function stopSignal(): AbortSignal {
   };
   for (const name of SIGNALS) {
     process.once(name, () => {
-      // A picture may hide the cursor, and a second signal leaves no time to show it.
+      // A live display may have hidden the cursor. Show it now, because a second signal would kill the process at once.
       if (process.stdout.isTTY) process.stdout.write(SHOW_CURSOR);
       stop(name);
     });
   }
   const onParentGone = () => stop('parent gone');
   process.once('disconnect', onParentGone);
-  // The parent may be gone already. Without a channel there is no such property.
+  // The parent may have ended already. `process.connected` exists only if the process has an IPC channel.
   if ('connected' in process && !process.connected) onParentGone();
   return controller.signal;
 }
 
 /**
- * Ends the process after its command. Output may still be waiting for a reader, and a reader that does not read would
- * keep the process running forever. So after a signal it waits only a moment, and another signal kills.
+ * Lets the process end after its command has returned. Node first writes pending output, which takes forever if the
+ * reader does not read. So if a signal has stopped the command, the output gets only a moment. From now on, SIGTERM and
+ * SIGINT kill the process.
  */
 export function endProcess(exitCode: number): void {
   process.exitCode = exitCode;

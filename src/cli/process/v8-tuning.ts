@@ -1,37 +1,46 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /**
- * Size of V8's space for new objects, both halves together. V8 begins with a small one, returns to that when idle, and
- * would let it grow to 32 MiB or more.
+ * The default limit for V8's young generation (its "new space"), counting both semi-spaces. V8 begins with a small
+ * young generation and shrinks it again when idle. Without a limit, V8 would let it grow to 32 MiB or more.
  */
 const YOUNG_ENOUGH_BYTES = 8 * 1024 * 1024;
-/** The objects of concurrent reconciles live longer than those of a copy. */
+/**
+ * The operator's limit for the young generation. It is higher, because the objects of concurrent reconciles live longer
+ * than those that copying a timeline creates.
+ */
 export const OPERATOR_YOUNG_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 250;
-/** V8 prints an error for an unknown flag, and there is no way to ask before. This is the last version known to have all of ours. */
+/**
+ * The last major version of V8 that is known to have all the flags that are set here. Later versions get no flags,
+ * because V8 prints an error for an unknown flag, and cannot be asked whether it knows one.
+ */
 const FLAGS_UNTIL = 14;
 
-/** Without the flag the program works as well, but takes more memory or time. */
+/** Sets a V8 flag, unless V8 is too new. The program also works without the flag, but takes more memory or time. */
 function setFlag(flag: string): void {
   if (Number.parseInt(process.versions.v8, 10) <= FLAGS_UNTIL) setFlagsFromString(flag);
 }
 
-/** How much the space for new objects can hold, both halves together. Its `space_size` counts only the pages that V8 has used so far. */
+/**
+ * The capacity of V8's young generation, counting both semi-spaces. The statistic `space_size` would be too low,
+ * because it counts only the pages that V8 has used so far.
+ */
 export function youngCapacityBytes(): number {
   const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
   return young === undefined ? Number.POSITIVE_INFINITY : 2 * (young.space_used_size + young.space_available_size);
 }
 
 /**
- * Long-running commands keep little data but create much garbage, so the heap is collected after it has grown by a
- * fifth, not fourfold. The space for new objects may grow until most of them are garbage when it is full. Call it
- * after the start.
+ * Tunes V8 for long-running commands, which keep little data but create much garbage. V8 then collects the heap after
+ * it has grown by 20 %, instead of fourfold. The young generation may grow up to `youngBytes`, which should be enough
+ * for most of its objects to be garbage by the time it is full. Call this when the command has finished starting.
  */
 export function keepHeapSmall(youngBytes = YOUNG_ENOUGH_BYTES): void {
   setFlag('--heap-growing-percent=20');
   let mayGrow: boolean | undefined;
   const look = () => {
-    // The space grows by doubling.
+    // V8 grows the young generation by doubling it. Allow that only while the doubled size is within the limit.
     const isSmall = 2 * youngCapacityBytes() <= youngBytes;
     if (isSmall === mayGrow) return;
     mayGrow = isSmall;
@@ -42,8 +51,9 @@ export function keepHeapSmall(youngBytes = YOUNG_ENOUGH_BYTES): void {
 }
 
 /**
- * After a burst, V8 takes the objects of reconciles for long-lived, and from then on creates them in its old space. There
- * they keep whole responses alive until the next full collection.
+ * Turns off V8's pretenuring. After a burst of reconciles, V8 would conclude that their objects are long-lived, and
+ * from then on allocate such objects in the old generation. There they would keep whole responses alive until the next
+ * full garbage collection.
  */
 export function keepNewObjectsYoung(): void {
   setFlag('--no-allocation-site-pretenuring');

@@ -5,7 +5,7 @@ import type { Glyphs } from '../../terminal/glyphs.ts';
 import { clipLine, type Line, plain, shortenName } from '../../terminal/line.ts';
 import type { ScreenSize } from '../../terminal/output.ts';
 
-/** Content of the live picture. */
+/** What the live progress display of `restore` shows. */
 export interface RestoreStory {
   readonly dataDirectory: string;
   readonly elapsedMs: number;
@@ -26,7 +26,7 @@ const BYTES_WIDTH = 21;
 const RATE_WIDTH = 12;
 const NOTES_SHOWN = 4;
 
-/** The whole picture, which always fits the terminal. Transfers without room are counted. */
+/** Lays out the progress display so that it fits the terminal. Transfers that do not fit are shown as `and 3 more`. */
 export function composeRestoreFrame(story: RestoreStory, size: ScreenSize, glyphs: Glyphs): Line[] {
   const head = [titleLine(story), totalLine(story, size.columns, glyphs), ...waitingLines(story)];
   const notes = story.notes.slice(-NOTES_SHOWN).map((text): Line => [{ text, style: 'yellow' }]);
@@ -68,7 +68,10 @@ function waitingLines({ tally }: RestoreStory): Line[] {
   return waiting.length === 0 ? [] : [[{ text: `waiting: ${waiting.join(', ')}`, style: 'dim' }]];
 }
 
-/** The largest first, because small ones end too soon to be read. */
+/**
+ * One line for each running transfer. The largest come first, because small ones end before anybody can read their
+ * line.
+ */
 function transferLines(running: readonly TransferProgress[], height: number, columns: number, glyphs: Glyphs): Line[] {
   if (running.length === 0 || height < 2) return [];
   const sorted = [...running].sort((a, b) => (b.totalBytes ?? 0) - (a.totalBytes ?? 0));

@@ -211,7 +211,7 @@ function parseClaim(text: string): string {
   throw new InvalidArgumentError('It must be the name of a PVC with {pod} in it, for example data-{pod}.');
 }
 
-/** Repeated, the flag adds ids like `--peer`. */
+/** Parses a list such as `1,2,3`. If the flag is repeated, its ids are added to the earlier ones, as with `--peer`. */
 export function parseIds(text: string, before: readonly SafekeeperId[] = []): SafekeeperId[] {
   const given = text.split(',').map((part) => parseSafekeeperId(part.trim()));
   const ids = given.join() === before.join() ? given : [...before, ...given];

@@ -15,7 +15,7 @@ export function exitCodeOf(summary: RestoreSummary, onPartial: OnPartial): numbe
 
 const EXIT_OF: Readonly<Record<Verdict, number>> = {
   Everything: EXIT.done,
-  // A new safekeeper has to start.
+  // A new safekeeper is not yet a member of any timeline, and must be able to start all the same.
   NoneOurs: EXIT.done,
   Part: EXIT.partly,
   Nothing: EXIT.failed,
@@ -30,7 +30,7 @@ const VERDICT_TEXT: Readonly<Record<Verdict, string>> = {
   Refused: 'Nothing was restored, for safety',
 };
 
-/** Result for people, with the missing timelines. */
+/** The result of a restore as text for people, including the timelines that could not be restored. */
 export function summaryLines(summary: RestoreSummary): string[] {
   const { restored, kept, refused, failed, untried, notOurs, bytes, durationMs, lacking, unknown, stopped } = summary;
   const counts = [
@@ -61,7 +61,7 @@ export function summaryLines(summary: RestoreSummary): string[] {
   ];
 }
 
-/** Replicas that were set aside, for people. */
+/** Tells people how many replicas were moved to quarantine because their timelines have moved to other safekeepers. */
 export function describeDeparted(count = 0): string[] {
   if (count === 0) return [];
   const whose = count === 1 ? '1 old replica has' : `${count} old replicas have`;
@@ -74,7 +74,7 @@ function groupLacking(lacking: readonly Lacking[]): Array<{ readonly why: string
   return [...byReason].map(([why, timelines]) => ({ why, ids: timelines.map(formatTenantTimelineId) }));
 }
 
-/** Remarks that the numbers do not show. */
+/** Explains what the counts in the summary do not show, such as why the safekeeper can start with missing timelines. */
 function explain(summary: RestoreSummary): string[] {
   const { notOurs, safekeeperId, restored, kept, starts, sealed = 0 } = summary;
   if (sealed > 0) {
@@ -108,7 +108,7 @@ function explain(summary: RestoreSummary): string[] {
   if (verdictOf(summary) !== 'NoneOurs') return [];
   if (summary.departed !== undefined)
     return ['This safekeeper has no timelines any more: other safekeepers have them now.'];
-  // Only a person knows which of the two it is.
+  // Either the safekeeper is new, or its id is wrong. Only a person can tell which.
   const problem = `There are timelines (${notOurs}), but safekeeper ${safekeeperId} is a member of none`;
   return [`${problem}. That is expected for a new safekeeper; otherwise the id is wrong.`];
 }

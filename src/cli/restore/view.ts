@@ -27,7 +27,7 @@ export interface ViewOptions {
 const PROGRESS_INTERVAL_MS = 10_000;
 const NOTES_KEPT = 20;
 
-/** A live picture on a terminal that supports it, otherwise log lines. */
+/** Creates a live progress display if the terminal can be redrawn. Otherwise the view writes log lines. */
 export function createRestoreView(options: ViewOptions): RestoreView {
   return canRedraw(options.output, options.environment) ? terminalView(options) : logView(options);
 }

@@ -18,8 +18,8 @@ interface ApproveFlags extends SeveralFlags {
 }
 
 /**
- * `approve NAME…`: runs proposed recoveries. Exit code 3 when there is no proposal, or another one; 1 if one of several
- * fails.
+ * `approve NAME…`: approves proposed recoveries. The exit code is 3 if the timeline has no proposal, or not the
+ * expected one. With several timelines, it is 1 if any of them fails.
  */
 export function approveCommand(program: string): Command {
   const command = addSeveral(
@@ -45,7 +45,8 @@ export function approveCommand(program: string): Command {
 }
 
 /**
- * `force-donor NAME`: accepts the loss of WAL. Exit code 3 when there is nothing to accept, or it was not confirmed.
+ * `force-donor NAME`: lets a recovery go ahead although it may lose WAL. The exit code is 3 if there is no such
+ * proposal, or if the user does not confirm.
  */
 export function forceDonorCommand(program: string): Command {
   const command = addNamespaceOptions(
@@ -53,7 +54,7 @@ export function forceDonorCommand(program: string): Command {
       .description('restore a timeline whose quorum is lost from a remaining replica, and give up the missing WAL')
       .addArgument(new NameArgument('<name...>', 'timeline: NAME, skt/NAME or skt NAME', 'forced')),
   )
-    // Several words are allowed, because the first may be a type, but only one timeline.
+    // The argument is variadic only to allow `skt NAME`. The command takes one timeline, so the usage shows one name.
     .usage('[options] <name>')
     .option('--proposal <id>', 'act only if the proposed recovery has this id (status.proposal.id)')
     .option('-y, --yes', 'do not ask for confirmation; what is lost is still printed')
@@ -95,7 +96,7 @@ export function pauseCommand(program: string): Command {
   ]);
 }
 
-/** `resume NAME…`: ends both kinds of pause. */
+/** `resume NAME…`: ends a pause, whether it was set with or without `--for`. */
 export function resumeCommand(program: string): Command {
   const command = addSeveral(
     new Command('resume').description('end the pause of a timeline or a cluster'),

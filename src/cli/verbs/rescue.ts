@@ -27,7 +27,10 @@ interface RescueFlags extends SeveralFlags {
 const TIMEOUT_MS = 15 * 60_000;
 const EXITS = { All: EXIT.done, Some: EXIT.partly, None: EXIT.refused } as const;
 
-/** `rescue`: exit code 3 when all is refused or not confirmed, 4 when some timelines are left. */
+/**
+ * `rescue`: the exit code is 3 if every rescue is refused or the user does not confirm, and 4 if some timelines remain
+ * unrescued.
+ */
 export function rescueCommand(program: string): Command {
   const command = addSeveral(
     new Command('rescue').description('bring back timelines whose quorum is lost, from the WAL and data that are left'),
@@ -60,7 +63,7 @@ export function rescueCommand(program: string): Command {
     .action(async (args: string[], flags: RescueFlags) => {
       const { gone = [], deleteOutdated = false, dryRun = false, yes = false, output, timeout: timeoutMs } = flags;
       const { selector } = flags;
-      // An empty variable in a script must not mean everything.
+      // A script may pass an unset variable as the selector. That must not select all timelines.
       if (selector === '') throw badUsage('--selector is empty: give labels, or leave it out for all timelines');
       if (selector !== undefined) checkSelector(args, selector);
       const targets = args.length === 0 || selector !== undefined ? [] : parseNamed(args);

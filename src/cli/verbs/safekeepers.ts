@@ -22,7 +22,10 @@ import { addResultOption, openNamedSession, openSession, type VerbFlags, withRes
 
 // The commands about one safekeeper. src/admin does their work.
 
-/** The flags for `Options`, whose `Field` may still be the name of a pod. */
+/**
+ * The parsed flags of a command with these `Options`. The flag `Field` names a safekeeper by its id or by its pod,
+ * whereas `Options` needs the id.
+ */
 type Named<Options, Field extends string> = VerbFlags & Omit<Options, Field> & { [Key in Field]?: NamedSafekeeper };
 
 type RepairFlags = RepairOptions & RepairAllOptions & VerbFlags & { readonly all?: boolean };
@@ -131,7 +134,9 @@ export function drainCommand(program: string): Command {
   ]);
 }
 
-/** `kubectl safekeepers inspect ID`, with the exit code of `inspect`. */
+/**
+ * `kubectl safekeepers inspect ID`: runs `inspect` in the safekeeper's pod, and exits with the exit code of that run.
+ */
 export function inspectPodCommand(program: string): Command {
   const command = addNamespaceOptions(
     new Command('inspect')

@@ -29,12 +29,18 @@ export interface VerbFlags extends NamespaceFlags {
   readonly output?: 'json';
 }
 
-/** For a command that only says what it has done. Its session goes through {@link withResult}. */
+/**
+ * Adds `-o json` to a command whose only output is messages about what it has done. The command has to wrap its session
+ * with {@link withResult}.
+ */
 export function addResultOption(command: Command): Command {
   return command.addOption(new Option('-o, --output <format>', 'print the result for scripts').choices(['json']));
 }
 
-/** With `-o json` the lines of the result are printed as one document when the session ends, also after a failure. */
+/**
+ * With `-o json`, collects the lines that the command prints. They are printed as one JSON document when the session is
+ * disposed, even after a failure.
+ */
 export function withResult(session: Session & AsyncDisposable, { output }: VerbFlags): Session & AsyncDisposable {
   if (output !== 'json') return session;
   const messages: string[] = [];
@@ -48,7 +54,10 @@ export function withResult(session: Session & AsyncDisposable, { output }: VerbF
   };
 }
 
-/** For a command that can destroy something: it first says where it acts. */
+/**
+ * Opens a session, and first prints its kubeconfig context and namespace. Commands that can destroy something use this,
+ * so that the user sees where they act.
+ */
 export async function openNamedSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
   const session = await openSession(flags);
   session.console.warn(`Context ${session.context ?? '(none)'}, namespace ${session.namespace}`);
@@ -70,7 +79,7 @@ export function processConsole({ stdin, stdout, stderr }: Streams): Console {
   };
 }
 
-/** Prints equal warnings of many objects once. */
+/** Wraps a console so that each distinct warning is printed only once, even if many objects cause it. */
 export function withoutRepeats(console: Console): Console {
   const warned = new Set<string>();
   const warn = (line: string) => {
@@ -80,7 +89,7 @@ export function withoutRepeats(console: Console): Console {
   return { ...console, warn };
 }
 
-/** Undefined when the input ended, or was interrupted, before a response. */
+/** Prompts for one line. Returns undefined if the input ends, or the user presses Ctrl-C, before a line is entered. */
 function ask(input: Readable, output: Writable, question: string): Promise<string | undefined> {
   const prompt = createInterface({ input, output, terminal: true });
   return new Promise((resolve) => {

@@ -13,15 +13,18 @@ export interface SeveralFlags extends VerbFlags {
   readonly selector?: string;
 }
 
-/** After a lost disk there may be thousands, and each takes several requests to an API server that may be far away. */
+/**
+ * How many timelines that a label selector has matched are handled concurrently. After a lost disk there may be
+ * thousands, and each takes several requests to an API server that may be far away.
+ */
 const SELECTED_AT_ONCE = 16;
 
-/** Lets `command` take names, or labels instead. */
+/** Adds the argument `names` to the command, and `--selector` as an alternative to it. */
 export function addSeveral(command: Command, names: NameArgument): Command {
   return addNamespaceOptions(command.addArgument(names)).option(
     '-l, --selector <labels>',
     'timelines with these labels, instead of names',
-    // Each one narrows the choice.
+    // If the flag is repeated, a timeline has to match all the selectors.
     (text: string, before?: string) => (before === undefined || before === '' ? text : `${before},${text}`),
   );
 }
@@ -34,7 +37,7 @@ export async function forEachChosen(
   work: (session: Session, target: Target) => Promise<void>,
 ): Promise<void> {
   const { selector = '' } = flags;
-  // As with kubectl an empty selector counts as none, so that it does not select everything.
+  // As in kubectl, an empty selector counts as not given. Names are then required, so it cannot select everything.
   const named = selector === '' ? parseNamed(args) : undefined;
   if (named === undefined) checkSelector(args, selector);
   await using session = withResult(await openSession(flags), flags);
@@ -45,7 +48,7 @@ export async function forEachChosen(
 }
 
 export function checkSelector(args: readonly string[], labelSelector: string): void {
-  // The API server would take blanks for everything.
+  // The API server would treat a blank selector as matching everything.
   if (/(^|,)\s*(,|$)/.test(labelSelector))
     throw badUsage('--selector has an empty part: give labels such as key=value, separated by commas');
   const targets = parseTargets(args);
@@ -54,8 +57,8 @@ export function checkSelector(args: readonly string[], labelSelector: string): v
 }
 
 /**
- * Calls `work` for each object, also after a failure. Throws the error of a single target, or for several a line for each
- * and exit code 1.
+ * Calls `work` for each target, and goes on after failures. With one target, its error is rethrown. With several, the
+ * errors are thrown as an AggregateError, which is printed as one line each and gives exit code 1.
  */
 export async function forEachTarget(
   targets: readonly Target[],

@@ -48,7 +48,10 @@ function alternativeNotes(timeline: SafekeeperTimeline, context: ViewContext): A
   return alternative === undefined ? [] : [marked(alternative)];
 }
 
-/** The costly way out that the operator offers for a timeline. */
+/**
+ * The alternative in a timeline's status: a step that gives something up, for when the recommended step is impossible
+ * or does not help.
+ */
 export function alternativeOf({ status }: SafekeeperTimeline, context: ViewContext): Quote['alternative'] {
   if (status?.alternative === undefined) return undefined;
   const { onlyIf, price, text } = status.alternative;
@@ -60,7 +63,7 @@ function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Adv
   if (obstacles.length > 0) return obstacles;
   const offer = offerRescue(isRescuable(timeline), { kind: 'RescueTimeline' });
   const terms = hasTwoHistories(timeline.status?.baseline) ? TWO_HISTORIES_TERMS : RESCUE_TERMS;
-  // If the rescue cannot begin, the command only shows the plan, and so has no price.
+  // If the rescue cannot begin, the command only shows the plan. That loses nothing, so no warning is put before it.
   const { text } = isRescuable(timeline) ? marked({ ...terms, ...offer }) : offer;
   return [{ text: `${text}:`, command: commandFor(timeline, offer.action, context) }];
 }
@@ -84,7 +87,7 @@ export function obstacleToRescue({ status }: SafekeeperTimeline, context: ViewCo
   return [{ text, ...withConnection(status?.rescue, context) }];
 }
 
-/** The plan of a rescue that waits or runs. The timeline's message says how far it is. */
+/** Describes the plan of a rescue that is planned or under way. Its progress is in the timeline's status message. */
 function rescueNotes(entry: RescueEntry | undefined, nowMs: number): Advice[] {
   if (
     entry === undefined ||
@@ -131,7 +134,7 @@ export function isPausedItself({ metadata, spec }: SafekeeperTimeline | Safekeep
   return readPause(spec.paused === true, metadata, nowMs).kind !== 'running';
 }
 
-/** WAL that a forced donor is known to lack. */
+/** Says how much WAL is given up by forcing a donor. Zero bytes means that the amount is unknown. */
 export function describeLoss(walLostBytes = 0): string {
   if (walLostBytes === 0) return 'an unknown part of the WAL';
   return `at least ${walLostBytes} bytes of WAL${walLostBytes < 1_000 ? '' : ` (${formatBytes(walLostBytes)})`}`;

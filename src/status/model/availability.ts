@@ -62,7 +62,8 @@ export function answerMaintenance({ cluster, groups }: ClusterFacts): Answer {
   const faulty = troubled.filter(
     ({ reason }) => !['TimelineDeleted', 'TimelineNotFound', 'Retired'].includes(reason ?? ''),
   );
-  // `maintenance` takes account of only the timelines that the cluster's status counts as degraded. More may have lost replicas since.
+  // `status.maintenance` is based only on the timelines that the cluster's status counts as degraded. If the groups
+  // show more faulty timelines than that, replicas were lost since, and `status.maintenance` is out of date.
   const considered = maintenance === undefined ? 0 : (timelines?.degraded ?? 0);
   if (isUnavailable(cluster) || sizeOf(faulty) > considered) {
     return answer('yellow', 'Not now', 'Some timelines lack replicas.');

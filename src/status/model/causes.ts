@@ -38,7 +38,10 @@ type Found = Cause<TimelineGroup>;
 const GROUPS_MAX = 3;
 const ASKS_FOR_RESCUE = ['QuorumLost', 'AllReplicasLost'];
 
-/** `isBlocked`: some timeline, or the cluster, goes on only after a person has acted. */
+/**
+ * Finds everything that is wrong with a cluster. `isBlocked` says whether the cluster, or one of its timelines, cannot
+ * go on until a person acts.
+ */
 export function causesOf(facts: ClusterFacts, context: ViewContext): { causes: Found[]; isBlocked: boolean } {
   const blocking = [lostQuorums, clusterProblems, blockedTimelines].flatMap((find) => find(facts, context));
   const others = [absences, starts, consents, waits, notices].flatMap((find) => find(facts, context));
@@ -63,7 +66,10 @@ function absences({ cluster }: ClusterFacts, context: ViewContext): Found[] {
   ];
 }
 
-/** One cause for all timelines whose quorum is lost, and what is in the way of their rescues. */
+/**
+ * The causes for lost quorums. All timelines that wait for a rescue share one cause, and so do all that are being
+ * rescued. Each distinct obstacle to a rescue is a further cause.
+ */
 function lostQuorums({ groups }: ClusterFacts, context: ViewContext): Found[] {
   const lost = groups.filter(needsRescue);
   const undecided = lost.filter((group) => !isBeingRescued(group));
@@ -83,7 +89,10 @@ function isBeingRescued({ example, reason }: TimelineGroup): boolean {
   return phase !== 'Planned' && isUnderWay({ phase }) && !ASKS_FOR_RESCUE.includes(reason);
 }
 
-/** What is in the way of the group's rescue. If there is no plan, or a survivor is being copied, the timeline's own advice says that. */
+/**
+ * What blocks the rescue of the group's timelines. If there is no plan, or a survivor is being copied, the obstacle is
+ * quoted from the timeline's own advice instead of from `status.rescue`.
+ */
 function obstaclesOf(group: TimelineGroup, context: ViewContext): Found[] {
   const { phase, problem, absent = [] } = group.example.status?.rescue ?? {};
   const lacksMember = [...group.replicas].some(([id, { state }]) => state === 'Unreachable' && !absent.includes(id));
@@ -94,7 +103,7 @@ function obstaclesOf(group: TimelineGroup, context: ViewContext): Found[] {
   return ASKS_FOR_RESCUE.includes(group.reason) ? [] : [causeOf(group, context, kind)];
 }
 
-/** The group, and the alternative for its first timeline. */
+/** The fields that tie a cause to a group: the group itself, and the alternative step of its example timeline. */
 function aboutGroup(about: TimelineGroup, context: ViewContext) {
   const way = alternativeOf(about.example, context);
   const who = `${about.example.metadata.name}${about.count === 1 ? '' : ', and likewise for the other timelines'}`;
@@ -183,7 +192,7 @@ function blockedTimelines({ groups }: ClusterFacts, context: ViewContext): Found
   ];
 }
 
-/** Quotes what the operator has decided for the timeline. */
+/** Builds a cause from the proposal or the advice that the operator has stored in the group's example timeline. */
 function causeOf(
   about: TimelineGroup,
   context: ViewContext,
@@ -212,7 +221,10 @@ function causeOf(
   };
 }
 
-/** The first step of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
+/**
+ * The first step of the reason's runbook, and a link to the rest. An unknown reason, which a newer operator may have
+ * written, gets a general text.
+ */
 function runbookOf(reason: string, address: Address): string {
   const todo = Object.hasOwn(REASON_GUIDES, reason) ? REASON_GUIDES[reason as Reason].todo : undefined;
   const plain = writeProse(todo ?? 'Read the status message.', address);
@@ -291,7 +303,7 @@ function podsOf({ status }: SafekeeperCluster, ids: readonly number[]): string[]
   return (status?.safekeepers ?? []).flatMap(({ id, pod }) => (ids.includes(id) && pod !== undefined ? pod : []));
 }
 
-/** Causes that differ only in their timelines count once. */
+/** Merges causes that differ only in their group of timelines and their command, and keeps at most `GROUPS_MAX`. */
 function distinct(causes: readonly Found[]): Found[] {
   const keyOf = (cause: Found) => JSON.stringify({ ...cause, about: undefined, command: undefined });
   return [...new Map(causes.map((cause) => [keyOf(cause), cause])).values()].slice(0, GROUPS_MAX);

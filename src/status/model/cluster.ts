@@ -36,17 +36,20 @@ export type Question = (typeof QUESTIONS)[number];
 export interface ClusterView {
   readonly key: string;
   readonly severity: Severity;
-  /** No operator keeps the statuses up to date. */
+  /** Whether the statuses may be out of date, because no operator manages the cluster. */
   readonly isStale: boolean;
   readonly message: string;
   readonly answers: Readonly<Record<Question, Answer>>;
   readonly safekeepers: readonly SafekeeperView[];
   /** The number of timelines of each severity, including those without a SafekeeperTimeline. Each timeline counts once. */
   readonly shares: SeverityCounts;
-  /** The same in words; undefined before the operator has counted. */
+  /** `shares` as text. Undefined until the operator has counted the cluster's timelines. */
   readonly counts: string | undefined;
   readonly groups: readonly TimelineGroup[];
-  /** Timelines that only the cluster's status counts. */
+  /**
+   * Timelines that the cluster's status counts, but that are in no group, for example because they have no
+   * SafekeeperTimeline.
+   */
   readonly ungrouped: readonly UngroupedTimelines[];
 }
 

@@ -12,7 +12,10 @@ const WORD = /(?:[\w./:@%+=,-]|'[^']*'|\\')+/g;
 const CALL = new RegExp(`${WORD.source}(?: ${WORD.source})*`, 'g');
 const CALLS = new RegExp(`^${CALL.source}(?: (?:\\||&&) ${CALL.source})*$`);
 
-/** ` --context prod`: sends a suggested command to the same API server. */
+/**
+ * The flags to append to a suggested command, such as ` --context prod`, so that it reaches the same API server as the
+ * running command.
+ */
 export function connectionArguments(flags: { readonly kubeconfig?: string; readonly context?: string }): string {
   const argument = (flag: string, value = '') => (value === '' ? '' : ` ${flag} ${shellWord(value)}`);
   return argument('--kubeconfig', flags.kubeconfig) + argument('--context', flags.context);

@@ -16,7 +16,10 @@ export function describeAbsent({ status }: SafekeeperTimeline, ids: readonly num
   return `More WAL may be on ${nameSafekeepers(ids)}. ${remedy}`;
 }
 
-/** The safekeeper whose pod the operator is restarting. Nobody is asked to give that one up. */
+/**
+ * The safekeeper whose pod the operator is restarting for a repair. It is expected back, so the user is not asked to
+ * declare it gone.
+ */
 export function restartedIn({ status }: SafekeeperCluster): number | undefined {
   const { repair } = status?.protection ?? {};
   return isUnderWay(repair) ? repair?.safekeeper : undefined;

@@ -16,16 +16,16 @@ export interface TimelineGroup {
   readonly reason: string;
   count: number;
   unavailableCount: number;
-  /** The first by name, which stands for the others. */
+  /** The timeline that represents the group: the one whose name sorts first. */
   example: SafekeeperTimeline;
   /**
    * The state and number of the group's replicas, by safekeeper id. The numbers can differ, because the group's timelines may have their
    * healthy replicas on different safekeepers.
    */
   readonly replicas: Map<number, { readonly state: ReplicaEntry['state']; count: number }>;
-  /** Start of the oldest loss; infinite without one. */
+  /** When the first of the group's lost replicas was lost; Infinity if none is lost. */
   lostSinceMs: number;
-  /** Start of the newest loss. */
+  /** When the last of the group's lost replicas was lost; -Infinity if none is lost. */
   lastLostMs: number;
   readonly recoveries: Array<{ readonly key: string; readonly recovery: RecoveryEntry }>;
 }

@@ -43,8 +43,9 @@ export function lateRestoreIds(cluster: SafekeeperCluster, nowMs: number): numbe
 }
 
 /**
- * When one more timeline should be restored, at the rate so far; NaN without a rate. Waiting for the estimated end of all copies would not
- * do: if `restore` hangs after the first of a thousand timelines, that end can be days away.
+ * The time by which the next timeline should be restored, at the rate so far; NaN if there is no rate yet. The
+ * estimated end of all copies would be a bad deadline: if `restore` hangs after the first of a thousand timelines, that
+ * end can be days away.
  */
 function nextCopyDueMs({ startedAt, expectedEndAt = '', restored, remaining }: Healing): number {
   const startMs = Date.parse(startedAt);

@@ -55,7 +55,10 @@ export function noticeLines(notice: OperatorNotice, context: ViewContext): Line[
     : wrapAfter(`${glyphs.unseen} `, text, 'dim', context);
 }
 
-/** The cluster as it can be shown. Without an operator its state is the last known one. */
+/**
+ * Marks the status of a cluster that no operator manages as out of date: its message is labelled as the last known one,
+ * and all conditions but Paused are removed. Any other cluster is returned unchanged.
+ */
 export function asKnown(cluster: SafekeeperCluster, notices: readonly OperatorNotice[]): SafekeeperCluster {
   const { status } = cluster;
   const isStale = notices.some((notice) => notice.kind === 'Absent' && notice.clusters.includes(keyOf(cluster)));

@@ -13,10 +13,11 @@ export interface Progress {
   readonly leftMs: number | undefined;
 }
 
-/** Average rate since the start, whose time comes from the operator's clock. */
+/** The average rate of a recovery since its start, in bytes per second. Undefined if the progress is unknown. */
 export function averageRate({ startedAt, bytesDone }: RecoveryEntry, nowMs: number): number | undefined {
   const elapsedMs = nowMs - Date.parse(startedAt);
-  // Times are whole seconds, and clocks may differ.
+  // Less than a second gives no useful rate: `startedAt` has whole seconds, and comes from the operator's clock, which
+  // may differ from ours.
   return bytesDone === undefined || !(elapsedMs >= 1_000) ? undefined : (bytesDone / elapsedMs) * 1_000;
 }
 
@@ -28,7 +29,7 @@ export function progressOf(recovery: RecoveryEntry, bytesPerSecond: number | und
     bytesDone,
     bytesExpected,
     bytesPerSecond,
-    // The expected size is an estimate.
+    // `bytesExpected` is only an estimate, so `bytesDone` can exceed it.
     leftMs: left === undefined ? undefined : Math.max(0, left * 1_000),
   };
 }
@@ -46,7 +47,10 @@ const SAMPLES_MAX = 16;
 export class RateTracker {
   private readonly samples = new Map<string, { readonly startedAt: string; readonly seen: Sample[] }>();
 
-  /** Rate of the recovery of the object `key`; the average since its start until there are two samples. */
+  /**
+   * Takes a sample of the recovery of the timeline `key`, and returns its rate in bytes per second. Until there are two
+   * samples, that is the average since the recovery's start.
+   */
   rate(key: string, recovery: RecoveryEntry, nowMs: number): number | undefined {
     const { bytesDone, startedAt } = recovery;
     if (bytesDone === undefined) return undefined;

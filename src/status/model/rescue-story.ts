@@ -7,7 +7,7 @@ import { formatBytes } from '../../terminal/quantities.ts';
 import { nameSafekeepers } from './words.ts';
 import { MENTIONS } from '../../domain/advice.ts';
 
-// Describes the plan of a rescue in words, for `kubectl safekeepers`, the timeline's status and the web page.
+// Describes the plan of a rescue in words, for the commands `rescue` and `status`, and for the web page.
 
 export interface StoryPart {
   readonly label: 'Left' | 'Goes on' | 'Lost' | 'Unknown' | 'Changes' | 'Cancel';

@@ -14,7 +14,7 @@ export function answerProtection(cluster: SafekeeperCluster, context: ViewContex
   const condition = findCondition(status?.conditions, PROTECTED);
   if (condition === undefined) return answer('dim', 'Unknown', 'The operator has not checked that yet.');
   if (condition.status === 'True' && mayMissRestore(spec.protection, status?.protection)) {
-    // In an incident a second command would distract.
+    // Suggest the fix only while the cluster is healthy. In an incident it would distract from the urgent command.
     const isCalm = severityOf(cluster) === 'Redundant';
     const fix = { text: `${GAP} ${CLOSE_GAP.text}.`, command: commandFor(cluster, CLOSE_GAP.action, context) };
     return { style: 'yellow', verdict: 'Yes', notes: [{ text: condition.message }, isCalm ? fix : { text: GAP }] };

@@ -6,7 +6,7 @@ import { type SplitSelector, splitSelector } from '../objects/selector.ts';
 import type { TargetKind, Targets } from '../objects/targets.ts';
 import { badUsage } from '../../base/failure.ts';
 
-/** The requested objects. */
+/** Which clusters and timelines the user has asked to see. */
 export interface Scope {
   /** Undefined for all namespaces. */
   readonly namespace: string | undefined;
@@ -17,7 +17,7 @@ export interface Scope {
   readonly isWide?: boolean;
 }
 
-/** As with kubectl, names require one namespace and exclude selectors. Throws a Failure `BadUsage`. */
+/** Throws a Failure `BadUsage` if names are combined with `-A` or with a selector. kubectl refuses that too. */
 export function checkScope(scope: Scope): void {
   if (scope.targets.named.length === 0) return;
   if (scope.namespace === undefined) throw badUsage('a name belongs to one namespace: use -n instead of -A');
@@ -42,7 +42,7 @@ export function clustersFollow(scope: Scope): boolean {
   return hasSelector(scope) && scope.targets.kinds.length === 0;
 }
 
-/** The selection for the API server. */
+/** The namespace and selectors with which objects of this kind are listed from the API server. */
 export function selectionOf(scope: Scope, kind: TargetKind): Selection {
   const { namespace, labelSelector, fieldSelector } = scope;
   const everywhere = namespace === undefined ? {} : { namespace };
@@ -55,8 +55,9 @@ export function selectionOf(scope: Scope, kind: TargetKind): Selection {
 }
 
 /**
- * The selection for a watch of timelines. It leaves out the label requirements that a timeline's spec can decide, so that the one watch
- * also gets objects without those labels. {@link includesTimeline} applies those requirements.
+ * The selection for a watch of timelines. Requirements on the operator's own labels are left out, because timelines
+ * that people have created lack those labels, and one watch has to get them too. {@link includesTimeline} checks those
+ * requirements against each timeline's spec instead.
  */
 export function watchedTimelines(scope: Scope): Selection {
   const { labelSelector, ...selection } = selectionOf(scope, 'timeline');
@@ -81,7 +82,7 @@ export function includesTimeline(scope: Scope, timeline: SafekeeperTimeline): bo
   return isNamed(scope, timeline) || names(targets, 'cluster', timeline.spec.clusterRef.name);
 }
 
-/** `clusterKeys` are the clusters of the selected timelines. */
+/** Whether the user has asked to see this cluster. `clusterKeys` are the clusters of the selected timelines. */
 export function includesCluster(scope: Scope, cluster: SafekeeperCluster, clusterKeys: ReadonlySet<string>): boolean {
   if (clustersFollow(scope)) return clusterKeys.has(keyOf(cluster));
   return scope.targets.named.length === 0 || isNamed(scope, cluster);
@@ -91,7 +92,7 @@ export function clusterKeyOf({ metadata, spec }: SafekeeperTimeline): string {
   return objectKey({ namespace: metadata.namespace, name: spec.clusterRef.name });
 }
 
-/** Parsed once, because a watch checks every timeline at every redraw. */
+/** Caches each scope's parsed label selector, because a watch checks every timeline against it at every redraw. */
 const selectors = new WeakMap<Scope, SplitSelector>();
 
 function selectorOf(scope: Scope): SplitSelector {

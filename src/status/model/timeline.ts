@@ -54,7 +54,7 @@ export function replicaFacts(position: ReplicaPosition, isDetailed: boolean, { g
   ].filter((fact) => fact !== '');
 }
 
-/** The message of a lost replica would only repeat that it is lost. */
+/** The message to show for a replica. A lost replica gets none, because its message would only repeat its state. */
 export function replicaMessage({ state, message }: ReplicaEntry): string | undefined {
   return state === 'Lost' ? undefined : message;
 }

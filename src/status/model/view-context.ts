@@ -10,13 +10,15 @@ export interface ViewContext {
   readonly nowMs: number;
   /** Whether to show all details of a timeline, even if it is healthy. */
   readonly isDetailed: (timeline: SafekeeperTimeline) => boolean;
-  /** Whether there are objects of several namespaces. */
+  /** Whether names are shown with their namespace, because the output covers all namespaces. */
   readonly showNamespace: boolean;
-  /** Whether the namespace is the context's, so that commands need not name it. */
+  /** Whether the namespace is the default of the kubeconfig's context, so that suggested commands need no `-n`. */
   readonly isContextNamespace: boolean;
-  /** `kubectl safekeepers`: begins suggested commands. */
+  /** The program's name, with which suggested commands begin, for example `kubectl safekeepers`. */
   readonly program: string;
-  /** ` --context prod`: ends suggested commands, so that they use the same API server. */
+  /**
+   * Flags such as ` --context prod`. They are appended to suggested commands, so that those reach the same API server.
+   */
   readonly connectionArguments: string;
   /** Bytes per second of the recovery of the object `key` (namespace/name). */
   readonly rateOf: (key: string, recovery: RecoveryEntry) => number | undefined;

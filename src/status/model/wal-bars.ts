@@ -6,7 +6,7 @@ export interface ReplicaPosition {
   readonly entry: ReplicaEntry;
   /** Undefined when it is unknown, or the replica has no WAL of its own. */
   readonly flushLsn: Lsn | undefined;
-  /** Lag behind the most advanced replica; undefined with {@link flushLsn}. */
+  /** How far this replica is behind the most advanced one. Undefined if {@link flushLsn} is undefined. */
   readonly lagBytes: bigint | undefined;
 }
 
@@ -27,7 +27,10 @@ export function replicaPositions({ replicas = [] }: SafekeeperTimelineStatus): R
   return ends.map((end) => ({ ...end, lagBytes: end.flushLsn === undefined ? undefined : last - end.flushLsn }));
 }
 
-/** Lag at which the last cell becomes empty. Each further cell stands for a constant factor. */
+/**
+ * The start of the bar's logarithmic scale; a smaller lag is drawn like this one. Each further empty cell stands for
+ * the same factor of lag.
+ */
 const FIRST_CELL_BYTES = 1_024;
 const LAG_MAX_BYTES = 2 ** 40;
 

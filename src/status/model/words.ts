@@ -7,7 +7,7 @@ export function nameSafekeepers(ids: readonly number[]): string {
   return nameAll('safekeeper', ids);
 }
 
-/** A running operator reads a new object within seconds. */
+/** If an object has no status at this age, the operator may not be running. A running one writes it within seconds. */
 const FIRST_STATUS_TIMEOUT_MS = 60_000;
 
 /** Message for an object without a status. */

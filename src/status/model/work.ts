@@ -107,7 +107,7 @@ function describeRestoring({ cluster, groups }: ClusterFacts, context: ViewConte
   if (count === 0) return [];
   const copyMs = longestCopyMs(running, context);
   const pace = paceOf(healing, count, context.nowMs);
-  // A queue does not end before its largest running copy.
+  // The queue's estimate comes from the average rate, but the queue cannot end before its slowest running copy does.
   const queueMs = pace === undefined ? undefined : Math.max(pace.leftMs, copyMs ?? 0);
   const leftMs = (sizeOf(running) === count ? copyMs : undefined) ?? queueMs;
   const troubled = sizeOf(groups.filter(({ severity }) => severity !== 'Redundant'));
@@ -127,8 +127,8 @@ function describeEnd(subject: string, leftMs: number | undefined, nowMs: number)
 }
 
 /**
- * Computes the rate anew, up to now. The rate in the status is updated only when a timeline is restored, so it would not fall while copies
- * hang.
+ * The rate of restored timelines up to now, and the time that `count` more will take. The rate in the status is not
+ * used: it is updated only when a timeline is restored, so it would not fall while copies hang.
  */
 function paceOf(healing: Healing | undefined, count: number, nowMs: number) {
   const elapsedMs = nowMs - Date.parse(healing?.startedAt ?? '');
@@ -172,7 +172,7 @@ function endsOfWait(
   { cluster }: ClusterFacts,
 ): number[] {
   if (reason === 'RetryBackoff') return recoveries.map(({ recovery }) => Date.parse(recovery.nextAttemptAt ?? ''));
-  // The API server has filled in the default.
+  // No default is needed here, because the API server has filled it in on the cluster's spec.
   const period = example.spec.recovery?.gracePeriod ?? cluster.spec.recovery?.gracePeriod;
   return reason === 'GracePeriod' && period !== undefined
     ? [lostSinceMs, lastLostMs].map((ms) => ms + durationMsOf(period))

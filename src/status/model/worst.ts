@@ -23,7 +23,9 @@ export class WorstOf<T extends Ranked> {
   private readonly named: T[] = [];
   private readonly counted: Record<Severity, number> = { ...NO_COUNTS };
   private kept: T[] = [];
-  /** Objects that are better than this one cannot be among the worst. */
+  /**
+   * The least bad object that was kept at the last trimming. An object that sorts after it cannot be among the worst.
+   */
   private bound: T | undefined;
   private boundRank = 0;
 
@@ -79,7 +81,10 @@ function rankOf(severity: Severity): number {
   return SEVERITIES.indexOf(severity);
 }
 
-/** 0 for a cluster, which has no redundancy, and for a timeline without a status. */
+/**
+ * The number of present replicas, read from `status.redundancy` (`2/3`). Zero for a cluster, which has no such field,
+ * and for a timeline without a status.
+ */
 function presentCount({ status }: Ranked): number {
   const redundancy = status !== undefined && 'redundancy' in status ? status.redundancy : undefined;
   return Number.parseInt(redundancy ?? '', 10) || 0;

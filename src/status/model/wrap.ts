@@ -6,10 +6,13 @@ import { forReader } from './commands.ts';
 
 /** Ends a line of a shell command that goes on. */
 const CONTINUES = ' \\';
-/** A quoted argument may contain a backtick. */
+/**
+ * Matches one word, in which a whole kubectl command in backticks counts as part of the word. A backtick within a
+ * quoted argument does not end the command.
+ */
 const WORD_OR_COMMAND = /(?:`kubectl (?:\\'|'[^']*'|[^`'])*`|[^ ])+/g;
 
-/** Wraps a text after `lead`, with further lines below its first one. */
+/** Wraps `text` to the context's width. The first line begins with `lead`, and the others are indented by its width. */
 export function wrapAfter(lead: string, text: string, style: Style, context: ViewContext): Line[] {
   const room = context.width - widthOf(lead);
   const words = printable(forReader(text, context)).match(WORD_OR_COMMAND) ?? [];

@@ -14,7 +14,9 @@ export type FoundObject =
   | { readonly kind: 'cluster'; readonly object: SafekeeperCluster }
   | { readonly kind: 'timeline'; readonly object: SafekeeperTimeline };
 
-/** Objects with the target's name: none, one, or two when it may be of either kind. */
+/**
+ * Finds the objects with the target's name. There can be two, a cluster and a timeline, if the target names no kind.
+ */
 export async function findObjects(
   client: KubeClient,
   namespace: string,
@@ -77,7 +79,9 @@ export async function* listObjects<T extends KubeObject>(
   }
 }
 
-/** A Failure `NotFound` with similar names and commands. */
+/**
+ * Builds the Failure `NotFound` for a name that does not exist. It suggests objects and `commands` with similar names.
+ */
 export async function notFound(
   client: KubeClient,
   namespace: string,
@@ -96,7 +100,7 @@ export async function notFound(
       }
     }
   } catch {
-    // Without permission to list objects the response has no similar names.
+    // The user may lack the permission to list objects. The message then suggests no names.
   }
   const what = { either: 'no timeline or cluster', cluster: 'no cluster', timeline: 'no timeline' }[kind];
   const near = didYouMean([
@@ -108,7 +112,10 @@ export async function notFound(
   });
 }
 
-/** Adds what to do to an error of the API server, if that is known. */
+/**
+ * If the API server's error means that the CRDs are missing, returns a Failure that says how to install them. Returns
+ * other errors unchanged.
+ */
 export function explained(error: unknown): unknown {
   if (!(error instanceof KubeApiError)) return error;
   if (isUnknownKind(error)) {

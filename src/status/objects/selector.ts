@@ -15,7 +15,10 @@ const REQUIREMENT = /^\s*([^\s=!(),]+)\s*(?:(==?|!=)\s*([^\s,()]*)|\s(in|notin)\
 /** Splits at commas outside of parentheses. */
 const REQUIREMENTS = /(?:[^,(]|\([^)]*\)?)+/g;
 
-/** A label selector in two parts: requirements that a timeline's spec decides, and the rest for the API server. */
+/**
+ * A label selector in two parts. The requirements on the operator's own labels (`keys`) are checked against a
+ * timeline's spec by `matches`. The other requirements (`rest`) are left to the API server.
+ */
 export interface SplitSelector {
   readonly keys: readonly string[];
   readonly rest: string;
@@ -48,7 +51,10 @@ export function splitSelector(selector: string): SplitSelector {
   };
 }
 
-/** Like {@link listObjects} for timelines, but also finds objects written by people whose spec matches the labels. */
+/**
+ * Like {@link listObjects}, for timelines. It also finds timelines that people have created without the operator's
+ * labels, if their spec has the values that the label selector asks for.
+ */
 export async function* listTimelines(
   client: KubeClient,
   selection: Selection,

@@ -3,13 +3,13 @@ import { badUsage } from '../../base/failure.ts';
 
 export type TargetKind = 'cluster' | 'timeline';
 
-/** A requested object. A name without a kind may be of either. */
+/** An object that the user has named. The kind is `either` if only a name was given. */
 export interface Target {
   readonly kind: TargetKind | 'either';
   readonly name: string;
 }
 
-/** Requested kinds, or objects by name. Both are empty for everything. */
+/** What the arguments ask for: all objects of some kinds, or objects by name. If both lists are empty, everything. */
 export interface Targets {
   readonly kinds: readonly TargetKind[];
   readonly named: readonly Target[];
@@ -53,7 +53,7 @@ export function parseNamed(args: readonly string[]): readonly Target[] {
   return named;
 }
 
-/** For commands that change only one object at a time, on purpose. */
+/** Like {@link parseNamed}, for commands that deliberately change only one object at a time. */
 export function parseOne(args: readonly string[]): Target {
   const [target, another] = parseNamed(args);
   if (target === undefined || another !== undefined) throw badUsage('one timeline at a time: give one name');

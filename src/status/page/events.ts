@@ -6,10 +6,13 @@ import { type Html, html, link } from './parts.ts';
 
 const SHOWN_MAX = 8;
 
-/** The events about one object and what belongs to it, the latest first; or why they are not known. */
+/**
+ * The events about one timeline, or about a cluster and its timelines, the latest first. Or the reason why the events
+ * could not be read.
+ */
 export type ShownEvents = readonly KubeEvent[] | { readonly problem: string };
 
-/** `linked` says which timelines still have a page. */
+/** Renders the latest events. A timeline's name becomes a link if `linked` says that the timeline still has a page. */
 export function eventList(
   events: ShownEvents | undefined,
   nowMs: number,

@@ -13,7 +13,7 @@ const COLUMNS_IN_SIGHT = 5;
 
 type Grid = Pick<ClusterView, 'safekeepers' | 'groups' | 'ungrouped'>;
 
-/** Timelines by safekeepers, a row for each group. */
+/** A table with a row for each group of timelines, and a column for each safekeeper. */
 export function grid(view: Grid, context: ViewContext): Html | undefined {
   const { groups, ungrouped } = view;
   const columns = columnsOf(view);
@@ -28,7 +28,9 @@ export function grid(view: Grid, context: ViewContext): Html | undefined {
     ${hidden === 0 ? undefined : html`<p><a href="${link({ q: '' })}">and ${countOf(hidden, 'more timeline')}</a></p>`}`;
 }
 
-/** A timeline may have a member that its cluster does not know. */
+/**
+ * The grid's columns: the cluster's safekeepers, and any members of the shown timelines that the cluster does not list.
+ */
 function columnsOf({ safekeepers, groups }: Grid): SafekeeperView[] {
   const others = new Set(groups.slice(0, ROWS_MAX).flatMap(({ replicas }) => [...replicas.keys()]));
   for (const { id } of safekeepers) others.delete(id);

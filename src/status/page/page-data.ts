@@ -15,7 +15,7 @@ export interface PageData {
   readonly nowMs: number;
 }
 
-/** What a list needs of a timeline; its group has the rest. */
+/** What the list page keeps of each timeline. The timeline's state and faults come from its group. */
 export interface Entry {
   readonly key: ObjectKey;
   readonly cluster: string;

@@ -26,7 +26,7 @@ const HEADINGS: Readonly<Record<Question, string>> = {
 /** These questions are about readiness for the next incident, so they are shown below the answers about the current one. */
 const SAFEGUARDS: readonly Question[] = ['maintenance', 'protection', 'pageservers'];
 
-/** The first page: for the worst clusters, or the `chosen` one, the answers and the grid. */
+/** The main page. It shows the answers and the grid for the `chosen` cluster, or else for the worst clusters. */
 export function statusPage(
   overview: Overview,
   context: ViewContext,

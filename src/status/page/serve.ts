@@ -136,7 +136,10 @@ class Reader {
     return await this.timelines.get(key);
   }
 
-  /** Only for namespaces of listed objects, which bounds the requests. Never rejects. */
+  /**
+   * The latest events of a namespace. Never rejects. Call it only for namespaces of listed objects, so that a visitor
+   * cannot cause any number of requests to the API server.
+   */
   events(namespace: string): Promise<ShownEvents> {
     const events = this.lastEvents.get(namespace) ?? this.readEvents(namespace);
     this.lastEvents.set(namespace, events);

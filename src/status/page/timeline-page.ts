@@ -63,7 +63,7 @@ export function timelinePage(
   );
 }
 
-/** The advice of the troubleshooting page. */
+/** The general advice for a reason, as the manual's troubleshooting page gives it. */
 function guideOf(reason: string, address: Address): Array<{ readonly text: string }> {
   const { todo, more } = Object.entries(REASON_GUIDES).find(([known]) => known === reason)?.[1] ?? {};
   if (todo === undefined) return [];

@@ -33,7 +33,10 @@ export async function readLastEvents(
   return { events: latest(), total };
 }
 
-/** Other programs may write events without that time. */
+/**
+ * The time of an event. Falls back on the creation time, because other programs may write events without
+ * `lastTimestamp`.
+ */
 function timeOf({ lastTimestamp, metadata }: KubeEvent): number {
   return Date.parse(lastTimestamp) || Date.parse(metadata.creationTimestamp ?? '') || 0;
 }

@@ -35,7 +35,10 @@ export interface Outage {
   readonly message: string;
 }
 
-/** The requested objects, kept up to date while it runs, whatever happens to the API server. */
+/**
+ * Keeps the requested clusters and timelines in memory for `--watch`, and updates them from the API server. Once
+ * started, it outlasts outages of the API server.
+ */
 export class LiveStore implements AsyncDisposable {
   private readonly client: ObservedKubeClient;
   private readonly runtime: Runtime;
@@ -67,7 +70,10 @@ export class LiveStore implements AsyncDisposable {
     });
   }
 
-  /** Resolves when everything was read once. Throws what prevents that, or a Failure `NotFound`. */
+  /**
+   * Starts the watches, and resolves when everything was read once. Throws the first error until then, or a Failure
+   * `NotFound` if a named object does not exist.
+   */
   async start(commands: readonly string[], signal: AbortSignal): Promise<void> {
     const { missing } = await lookUp(this.client, this.scope, commands, signal);
     if (missing.length > 0) throw oneOrAll(missing);
@@ -135,7 +141,7 @@ export class LiveStore implements AsyncDisposable {
       this.broken = undefined;
       return;
     }
-    // A list that has expired on the server starts again.
+    // An expired list does not fail the start, because the reflector simply lists again.
     if (!isApiError(error, 'Expired')) this.onFirstFailure(error);
     const sinceMs = this.broken?.sinceMs ?? this.runtime.clock.wallTimeMs();
     this.broken = { sinceMs, message: describeError(error) };

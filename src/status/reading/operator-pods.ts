@@ -48,7 +48,10 @@ function isRunning({ status }: Pod): boolean {
   return status?.containerStatuses?.every(({ state }) => state?.running !== undefined) === true;
 }
 
-/** The first page for each selector, so an object may come twice. */
+/**
+ * Lists the operator's own pods or Deployments. Reads only the first page for each of the `SELECTORS`. An object that
+ * matches both selectors is returned twice.
+ */
 async function listOwn<T extends KubeObject>(
   client: KubeClient,
   type: ResourceType<T>,

@@ -12,14 +12,14 @@ import { findStartProblems } from './operator-pods.ts';
 
 const INTERVAL_MS = 10_000;
 /**
- * The wait before the second read, as a fraction of the lease's duration. That is long enough for a renewal, or for another operator to
- * take over.
+ * The wait before a lease that seems abandoned is read again, as a fraction of the lease's duration. That is long
+ * enough for a renewal, or for another operator to take over.
  */
 const SECOND_LOOK_AFTER = 1 / 3;
-/** Usually all clusters share one lease. */
+/** How many leases are read concurrently. Usually all clusters share one lease. */
 const LEASES_AT_ONCE = 8;
 
-/** Result for one lease: renewed, a notice, or a second read is necessary. */
+/** What reading one lease has shown. `Renewed`: an operator is running. `Unsure`: the lease has to be read again. */
 type Finding = OperatorNotice | 'Renewed' | 'Unsure';
 
 /**
@@ -48,7 +48,7 @@ export class OperatorWatch implements AsyncDisposable {
     return this.known;
   }
 
-  /** Throws when the API server is unreachable. */
+  /** Checks once whether an operator is running, and returns the notices. Throws if the API server is unreachable. */
   async check(): Promise<readonly OperatorNotice[]> {
     let findings = await this.lookOnce();
     if (findings.includes('Unsure')) {
@@ -59,7 +59,10 @@ export class OperatorWatch implements AsyncDisposable {
     return this.known;
   }
 
-  /** Reads repeatedly until disposed. While the API server does not respond the last result stays. */
+  /**
+   * Checks now, and then regularly until disposed. While the API server does not respond, `notices` keeps its last
+   * value.
+   */
   async start(): Promise<void> {
     await this.check().catch(() => undefined);
     this.running = this.keepLooking();
@@ -104,7 +107,10 @@ export class OperatorWatch implements AsyncDisposable {
     }
   }
 
-  /** `hasStatuses`: there are clusters, and an operator has written the status of each. */
+  /**
+   * Groups the clusters by the lease that their status names. `hasStatuses` is true if there are clusters, and an
+   * operator has written the status of each.
+   */
   private async clustersByLease(): Promise<{ clusters: Map<ObjectKey, ObjectKey[]>; hasStatuses: boolean }> {
     let hasStatuses: boolean | undefined;
     const clusters = new Map<ObjectKey, ObjectKey[]>();
@@ -146,7 +152,7 @@ function durationMs({ spec }: Lease): number {
   return seconds === undefined ? DEFAULT_LEASE_TIMES.durationMs : seconds * 1_000;
 }
 
-/** A notice for missing permissions, so that everything else is still shown. Throws any other error. */
+/** Turns a `Forbidden` error into a notice, so that the rest of the status is still shown. Throws any other error. */
 function forbidden(error: unknown, what: string): OperatorNotice {
   if (isApiError(error, 'Forbidden')) return { kind: 'Unknown', problem: `you may not read ${what}` };
   throw error;

@@ -18,11 +18,11 @@ import {
 import { WorstOf } from '../model/worst.ts';
 
 export interface ReadOptions {
-  /** Objects of each kind to keep; infinite for all. */
+  /** How many clusters, and how many timelines, to keep; infinite for all. */
   readonly limit: number;
   /** Reduces a timeline to the part that is kept. */
   readonly transform: (timeline: SafekeeperTimeline) => SafekeeperTimeline;
-  /** Commands that a misspelled name may stand for. */
+  /** Names of commands to suggest if a name matches no object, because it may be a misspelled command. */
   readonly commands: readonly string[];
 }
 

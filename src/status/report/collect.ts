@@ -41,7 +41,10 @@ export async function collectReport(
   ];
 }
 
-/** People who report a problem may have fewer permissions than an administrator. */
+/**
+ * Reads a part of the report. If that fails, returns a section that says why, because people who report a problem may
+ * have fewer permissions than an administrator.
+ */
 async function optional(title: string, read: () => Promise<readonly Section[]>): Promise<readonly Section[]> {
   try {
     return await read();
@@ -76,7 +79,7 @@ async function readEvents(
   ];
 }
 
-/** kubectl also stores the applied object in an annotation. */
+/** Removes the annotation in which `kubectl apply` stores a second copy of the object. */
 function withoutCopy<T extends KubeObject>(object: T): T {
   const { [LAST_APPLIED]: _copy, ...annotations } = object.metadata.annotations ?? {};
   return { ...object, metadata: { ...object.metadata, annotations } };

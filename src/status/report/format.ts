@@ -4,7 +4,7 @@ import { printableOutput } from '../../base/text.ts';
 export interface Section {
   /** One word. */
   readonly title: string;
-  /** Its content, or why it is empty. */
+  /** A short description of the section's content, or the reason why the section is empty. */
   readonly about: string;
   readonly text: string;
 }

@@ -56,7 +56,7 @@ function leasesOf(clusters: readonly SafekeeperCluster[]): readonly Lease[] {
 /** `namespace/name` of the leading pod. An operator's identity is the name of its pod with a random suffix. */
 async function leaderOf(client: KubeClient, at: Lease, signal: AbortSignal): Promise<string | undefined> {
   const lease = await getOrNothing(client, LEASES, at, signal).catch((error: unknown) => {
-    // The logs may be readable all the same.
+    // A user who may not read the lease may still be allowed to read the logs, so go on without a leader.
     if (isApiError(error, 'Forbidden')) return undefined;
     throw error;
   });

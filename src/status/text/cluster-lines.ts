@@ -8,7 +8,7 @@ import { factsAfter, noteLines, wrapAfter } from '../model/wrap.ts';
 
 const INDENT = '  ';
 const GAP = '  ';
-/** A shorter address would be useless. */
+/** A safekeeper's address is never shortened below this width, because it would be useless. */
 const ADDRESS_WIDTH_MIN = 12;
 
 const LABELS: Readonly<Record<Question, string>> = {

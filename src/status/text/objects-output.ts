@@ -35,7 +35,8 @@ export async function* streamObjects(
 
 function formatAny(value: unknown, format: ObjectFormat): string {
   if (format === 'json') return `${JSON.stringify(value, undefined, 4)}\n`;
-  // YAML 1.1, which most parsers read: texts that look like times or booleans are quoted.
+  // Write YAML 1.1, which most parsers read. Strings that such a parser would take for times or booleans are then
+  // quoted.
   return stringify(value, {
     version: '1.1',
     indentSeq: false,

@@ -22,9 +22,12 @@ import { keyOf } from '../../kube/object.ts';
 
 export interface PrintOptions {
   readonly format: ObjectFormat;
-  /** Number of objects, the worst first; undefined for all in the order of the API server. */
+  /**
+   * How many clusters, and how many timelines, to print, the worst first. If undefined, all are printed in the order of
+   * the API server.
+   */
   readonly limit: number | undefined;
-  /** Commands that a misspelled name may stand for. */
+  /** Names of commands to suggest if a name matches no object, because it may be a misspelled command. */
   readonly commands: readonly string[];
 }
 
@@ -105,7 +108,7 @@ async function* listedClusters(
   for await (const cluster of all) if (includesCluster(scope, cluster, clusterKeys)) yield cluster;
 }
 
-/** Printed objects cannot be taken back. */
+/** Fails if a list expires on the API server. Listing again would repeat the objects that were already printed. */
 function onRestart(): never {
   throw new Failure(
     'Expired',
@@ -113,7 +116,7 @@ function onRestart(): never {
   );
 }
 
-/** Writes as fast as the reader reads. */
+/** Writes to standard output, and waits if the reader is slow, so that the output does not pile up in memory. */
 async function write(text: string): Promise<void> {
   if (!process.stdout.write(escapeControls(text)))
     await new Promise((onDrain) => process.stdout.once('drain', onDrain));

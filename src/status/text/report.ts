@@ -17,7 +17,7 @@ const UNBOUNDED = Number.POSITIVE_INFINITY;
 const CLUSTER_ROOM_MIN = 3;
 /** Empty lines between the clusters, the summary and the timelines. */
 const EMPTY_LINES = 2;
-/** Lines that count what is not shown, on a terminal of usual width. */
+/** The height of the text `and 12 more timelines: …`, on a terminal of usual width. */
 const COUNT_LINES = 1;
 /** At most this many groups of timelines are listed, and they take at most this share of the screen's height. */
 const GROUPS_MAX = 10;
@@ -66,7 +66,10 @@ function objectLines(overview: Overview, context: ViewContext, height: number): 
   return parts.flatMap((lines, index) => (index === 0 ? lines : [[], ...lines]));
 }
 
-/** The lines for the clusters: half of the room, or less if the worst timeline is in trouble and needs more to be shown in full. */
+/**
+ * How many of the `room` lines the clusters get: half, or fewer if the worst timeline is in trouble and needs more than
+ * the other half to be shown in full.
+ */
 function clusterRoom({ timelines: [worst] }: Overview, context: ViewContext, room: number): number {
   const isTrouble = worst !== undefined && severityOf(worst) !== 'Redundant';
   const left = isTrouble ? room - timelineLines(worst, context).length - COUNT_LINES : room;
@@ -78,7 +81,7 @@ interface Part<T> {
   /** The worst first. */
   readonly objects: readonly T[];
   readonly counts: SeverityCounts;
-  /** The longest first. */
+  /** The ways to show an object, the longest first. The first that fits is used. */
   readonly forms: (object: T) => Line[][];
 }
 
@@ -101,7 +104,10 @@ function part<T extends SafekeeperCluster | SafekeeperTimeline>(
   return [...lines, ...notShown(what, leftOut(counts, objects.slice(0, shown)), context, isPicture)];
 }
 
-/** The counts, and a line for each kind of trouble if several timelines share one. */
+/**
+ * The number of timelines of each severity. If any troubled group has several timelines, a line for each of the worst
+ * groups follows.
+ */
 function summaryLines({ timelineCounts, groups }: Overview, context: ViewContext, height: number): Line[] {
   const text = `${countOf(totalOf(timelineCounts), 'timeline')}: ${describeCounts(timelineCounts)}`;
   const troubled = groups.filter(({ severity }) => severity !== 'Redundant');
@@ -109,7 +115,10 @@ function summaryLines({ timelineCounts, groups }: Overview, context: ViewContext
   return [...wrapAfter('', text, 'bold', context), ...groupLines(troubled.slice(0, listed))];
 }
 
-/** Timelines with the same trouble as one before them. One line is enough for these. */
+/**
+ * The troubled timelines whose group already has a timeline earlier in the list. They are shown in one line each.
+ * Timelines whose details were requested are not included.
+ */
 function repeatedOf(timelines: readonly SafekeeperTimeline[], context: ViewContext): Set<SafekeeperTimeline> {
   const troubled = timelines.filter((timeline) => severityOf(timeline) !== 'Redundant');
   const firsts = new Set(new Map(troubled.toReversed().map((timeline) => [groupKeyOf(timeline), timeline])).values());

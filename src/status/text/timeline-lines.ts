@@ -32,11 +32,11 @@ import { factsAfter, noteLines, wrapAfter } from '../model/wrap.ts';
 
 const REDUNDANCY_WIDTH = 5;
 const INDENT = ' '.repeat(7);
-/** A bare number before a state would read as a count. */
+/** Precedes a safekeeper's id. Without it, `2 Lost` would read as two lost replicas. */
 const ID_LABEL = 'id '.padStart(INDENT.length);
 /** Indentation of text about a single replica. */
 const REPLICA_INDENT = ' '.repeat(10);
-/** Shorter names could not be distinguished. */
+/** A timeline's name is never shortened below this width, because names could then not be told apart. */
 const NAME_WIDTH_MIN = 12;
 const BAR_CELLS = { narrow: 10, wide: 20 };
 /** Width from which on there is room for a longer bar. */
@@ -81,7 +81,10 @@ export function timelineLine(timeline: SafekeeperTimeline, context: ViewContext)
   ];
 }
 
-/** The name is never cut, because people may need it. The reason gets its own line when there is no room. */
+/**
+ * The heading of a timeline, with its name and state. A troubled timeline's name is never shortened, because people may
+ * need it for a command. The state moves to its own line if both do not fit.
+ */
 function headLines(timeline: SafekeeperTimeline, severity: Severity, context: ViewContext): Line[] {
   if (severity === 'Redundant') return [timelineLine(timeline, context)];
   const style = severityStyle(severity);

@@ -32,13 +32,13 @@ export interface WatchOptions {
 }
 
 const REDRAW_MS_MIN = 250;
-/** Ages and rates change even when nothing happens. */
+/** The longest time between two redraws. Ages and rates on the screen change even if no object does. */
 const REDRAW_MS_MAX = 1_000;
 const OUTAGE_CHECK_MS = 500;
 
 /**
- * Shows changes until the signal is aborted: redrawn in place on a terminal that supports it, otherwise a line for
- * each.
+ * Shows the status until the signal is aborted. A terminal that supports it is redrawn in place. Any other output gets
+ * the status once, and then a line for each change.
  */
 export async function watchStatus(options: WatchOptions, signal: AbortSignal): Promise<void> {
   if (canRedraw(options.output, options.environment)) await redraw(options, signal);
@@ -121,7 +121,7 @@ async function append({ store, limit, contextOf, output, environment, ...rest }:
   }
 }
 
-/** One line for a relevant change; undefined for others, such as arrived bytes. */
+/** The line that reports a change of an object. Undefined for a minor change, such as the progress of a copy. */
 function changeLine(change: LiveChange, context: ViewContext): Line | undefined {
   const { object } = change;
   if (change.kind === 'Deleted') {
@@ -141,7 +141,7 @@ function changeLine(change: LiveChange, context: ViewContext): Line | undefined 
   ];
 }
 
-/** The part of an object that makes a change relevant. */
+/** The fields of an object whose change is worth a line of output, as a string to compare. */
 function significantFields(object: SafekeeperTimeline | SafekeeperCluster): string {
   const paused = findCondition(object.status?.conditions, 'Paused')?.status;
   const own = isTimeline(object)
