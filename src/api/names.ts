@@ -38,7 +38,10 @@ export const TIMELINE_NAMES = {
 export const CLUSTER_RESOURCE = resource(CLUSTER_NAMES);
 export const TIMELINE_RESOURCE = resource(TIMELINE_NAMES);
 
-/** Annotations by which people control the operator. The operator never changes these annotations. */
+/**
+ * Annotations that control the operator. People set them, and the operator never changes them. The exception is
+ * `retry`, which the operator sets itself.
+ */
 export const annotations = {
   /** On a timeline: approves the proposed recovery whose id is the annotation's value. */
   approve: 'safekeeper.dev/approve',

@@ -349,7 +349,10 @@ export function earlierPlanOf(entry: RescueEntry | undefined): EarlierPlan | und
   return boundPartsOf({ ...entry, keepLsn: entry.keepLsn ?? entry.lsn });
 }
 
-/** Where a plan that waits for a decision lets the timeline go on, and which compute it refuses. */
+/**
+ * For a rescue that is only planned: the LSN at which the timeline would go on, and the term of a compute that started
+ * on outdated replicas, if there is one. Undefined in any other phase.
+ */
 export function undecidedPlanOf(entry: RescueEntry | undefined) {
   if (entry?.phase !== 'Planned') return undefined;
   const { phase, lsn, foreignTerm = '' } = entry;

@@ -7,7 +7,7 @@ export function assert(condition: boolean, invariant: string): asserts condition
   if (!condition) throw new AssertionError(invariant);
 }
 
-/** Ends every switch over a tagged union. The compiler proves that it is unreachable. */
+/** For the `default` case of a switch over a tagged union. It compiles only if the switch handles every variant. */
 export function assertNever(value: never): never {
   throw new AssertionError(`unexpected variant: ${String(value)}`);
 }

@@ -7,8 +7,9 @@ export interface LentBuffer extends Disposable {
 }
 
 /**
- * Lends buffers of one size and reuses them: a new buffer for every transfer would cost page faults, full garbage
- * collections and, between those, memory. It never waits, and keeps at most `keptMax` unused buffers.
+ * Lends buffers of one size, and reuses them. A new buffer for every transfer would cause page faults and full garbage
+ * collections, and would hold memory until those collections. `take` never waits. The pool keeps at most `keptMax`
+ * unused buffers.
  */
 export class BufferPool {
   readonly sizeBytes: number;

@@ -1,7 +1,7 @@
 import { TIMER_MS_MAX } from './clock.ts';
 import { Failure } from './failure.ts';
 
-/** A call that is due later. */
+/** A running timer, which calls a function once its delay is over. */
 export interface Timer {
   /** Begins the delay again. */
   restart(): void;
@@ -18,7 +18,8 @@ const startSystemTimer: StartTimer = (delayMs, fire) => {
 let current = startSystemTimer;
 
 /**
- * The timer that every deadline uses. Deadlines bound I/O, so they follow the time of the network, and not a `Clock`.
+ * Starts the timer of a deadline. Deadlines limit I/O, so they do not use a `Clock`, but the same time as the network:
+ * real time, unless {@link useTimers} has installed the timers of a simulated network.
  */
 export const startTimer: StartTimer = (delayMs, fire) => current(delayMs, fire);
 
@@ -29,7 +30,7 @@ export function useTimers(start: StartTimer): Disposable {
   return { [Symbol.dispose]: () => void (current = previous) };
 }
 
-/** For work that has a deadline of its own, and that no single caller may end. */
+/** A signal that is never aborted. Use it for work that has its own deadline, and that no single caller may cancel. */
 export const NEVER_ABORTED = new AbortController().signal;
 
 /** The part of an AbortSignal that a wait needs. */
@@ -45,12 +46,13 @@ export interface Deadline extends Disposable {
   readonly signal: AbortSignal;
   /** Aborts at once with `reason`. */
   cancel(reason: Error): void;
-  /** Restarts the time, unless the deadline was disposed. This makes a deadline a stall detector. */
+  /** Restarts the timeout, unless the deadline was disposed. Call this on every progress to detect a stall. */
   extend(): void;
 }
 
 /**
- * `what` completes the sentence "… took longer than N s". Unlike `AbortSignal.any` it leaves no listener on the parent.
+ * Starts a deadline. `what` is the subject of the error message "… took longer than N s". Unlike `AbortSignal.any`, a
+ * disposed deadline leaves no listener on the parent signal.
  */
 export function startDeadline(timeoutMs: number, what: string, parent: AbortSignal): Deadline {
   const controller = new AbortController();

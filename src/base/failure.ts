@@ -5,8 +5,8 @@ import { printable } from './text.ts';
 export type Retry = 'backoff' | 'never' | 'after-change';
 
 /**
- * The only error class of the project. `reason` is a stable CamelCase word for logs, metrics and conditions. `message`
- * says in one sentence what is wrong and, where it helps, the accepted form.
+ * The error class for all expected problems. `reason` is a stable CamelCase word for logs, metrics and conditions.
+ * `message` says in one sentence what is wrong and, where it helps, which form of input is accepted.
  */
 export class Failure extends Error {
   override readonly name = 'Failure';
@@ -37,8 +37,8 @@ function describeOne(error: unknown): string {
 }
 
 /**
- * Why a file that a person has named cannot be used, for a sentence that names it. Node puts the code before the
- * reason, and the system call after it.
+ * Says why a file cannot be used, such as "permission denied", for a message that already names the file. Node's own
+ * message has the form `CODE: reason, syscall 'path'`, of which only the reason is returned.
  */
 export function whyUnusable(error: unknown): string {
   const code = errorCode(error);
@@ -50,7 +50,7 @@ export function whyUnusable(error: unknown): string {
     : describeError(error);
 }
 
-/** The original error, when another one was thrown while cleaning up after it. */
+/** If cleaning up after an error (`using`) has thrown a second error, returns the first. Otherwise returns `error`. */
 export function firstError(error: unknown): unknown {
   return error instanceof SuppressedError ? firstError(error.suppressed) : error;
 }
@@ -61,12 +61,12 @@ export function errorCode(error: unknown): string | undefined {
   return typeof code === 'string' ? code : undefined;
 }
 
-/** What a person typed is wrong. Commands end with exit code 2. */
+/** The error for invalid input from a person. A command that fails with it ends with exit code 2. */
 export function badUsage(message: string, cause?: unknown): Failure {
   return new Failure('BadUsage', message, { retry: 'never', cause });
 }
 
-/** Refused for safety. Commands end with exit code 3. */
+/** The error for an action that is refused as unsafe. A command that fails with it ends with exit code 3. */
 export function refused(message: string, cause?: unknown): Failure {
   return new Failure('Refused', message, { retry: 'never', cause });
 }

@@ -1,7 +1,7 @@
 import { Failure } from './failure.ts';
 import { limits } from './limits.ts';
 
-/** A library's model class as the read-only JSON that it is sent as. Times are text. */
+/** The read-only JSON form of a model class of the Kubernetes client library. A `Date` becomes a string. */
 export type AsJson<Model> = Model extends Date
   ? string
   : Model extends ReadonlyArray<infer Item>
@@ -10,23 +10,27 @@ export type AsJson<Model> = Model extends Date
       ? { readonly [Key in keyof Model as Key extends '_from' ? 'from' : Key]: AsJson<Model[Key]> }
       : Model;
 
-/** These optional fields are always there. */
+/** `Value`, with the optional fields `Key` made required. */
 export type With<Value, Key extends keyof Value> = Value & Required<Pick<Value, Key>>;
 
 const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
-/** Roughly what V8 allocates for each. An array that is filled item by item starts with room for 17. */
+/**
+ * Roughly the bytes that V8 allocates for an array, an object, and each item in them. An array that is filled item by
+ * item starts with space for 17 items.
+ */
 const HEAP_BYTES = { array: 192, object: 64, item: 32 };
 const SMALL_HEAP_BYTES = 1024 * 1024;
 
-/** JSON.parse for foreign text. Also throws what {@link requireBoundedJson} throws. */
+/** `JSON.parse` for untrusted text. Also throws what {@link requireBoundedJson} throws. */
 export function parseJson(text: string): unknown {
   requireBoundedJson(text);
   return JSON.parse(text);
 }
 
 /**
- * Throws a Failure `InvalidJson` when parsing would take too much memory. A bound on the length is not enough: brackets
- * take a hundred times their size.
+ * Throws a Failure `InvalidJson` if the JSON is nested too deeply, or if parsing it would take too much memory.
+ * Limiting the text's length is not enough, because the two bytes of `[]` take about a hundred times as much memory
+ * once parsed.
  */
 export function requireBoundedJson(text: string): void {
   const heapBytesMax = Math.min(SMALL_HEAP_BYTES + text.length * limits.jsonGrowthMax, limits.jsonHeapBytesMax);

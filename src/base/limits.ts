@@ -1,33 +1,37 @@
-/** Sizes are in bytes, times in milliseconds. docs/reference/limits.md has those that users meet. */
+/** Sizes are in bytes, times in milliseconds. docs/reference/limits.md lists the limits that users may run into. */
 export const limits = {
   // HTTP and JSON
 
   /**
-   * JSON bodies from a safekeeper. A timeline's status is about 1 KiB, and 50 bytes for each term in which a compute has
-   * written: safekeepers never forget one. Room for 600,000, five years with a start every five minutes.
+   * The size of a JSON response from a safekeeper. A timeline's status has about 1 KiB, plus 50 bytes for each term in
+   * which a compute has written, and safekeepers never drop old terms. The limit allows 600,000 terms, which is five
+   * years with a compute start every five minutes.
    */
   statusBodyBytesMax: 32 * 1024 * 1024,
-  /** Concurrent responses of a cluster's safekeepers together. Beyond it, those of more than 1 MiB fail. */
+  /**
+   * The total size of the responses that one HTTP client is receiving at the same time. While the total is above this
+   * limit, responses of more than 1 MiB fail.
+   */
   responsesTogetherBytesMax: 96 * 1024 * 1024,
-  /** A list of timelines: about 100 bytes each, so room for half a million. */
+  /** A safekeeper's list of timelines. Each takes about 100 bytes, so half a million timelines fit. */
   timelineListBytesMax: 64 * 1024 * 1024,
   /** Items of such a list, however short they are. */
   timelineListItemsMax: 1_000_000,
   /** One item of such a list. */
   timelineListItemBytesMax: 64 * 1024,
-  /** Activity of all timelines of a safekeeper: about 1.5 KiB each, so room for half a million. */
+  /** A safekeeper's debug dump of all its timelines. Each takes about 1.5 KiB, so half a million timelines fit. */
   activityBytesMax: 768 * 1024 * 1024,
-  /** Activity of one timeline: 100 bytes more for each connection. */
+  /** One timeline in that dump. Each connection to the timeline adds about 100 bytes. */
   activityItemBytesMax: 4 * 1024 * 1024,
-  /** The part of a safekeeper's metrics that is searched for the start of its process. */
+  /** How much of a safekeeper's `/metrics` is searched for the start time of its process. */
   metricsHeadBytesMax: 1024 * 1024,
-  /** The part that is searched for replicas which were created again: about 100,000 active timelines. */
+  /** How much of `/metrics` is searched for replicas that were created again. About 100,000 active timelines fit. */
   metricsBytesMax: 256 * 1024 * 1024,
   /** Nesting of JSON. Safekeepers have the same limit. */
   jsonDepthMax: 128,
   /** Estimated memory for the values of one JSON text. It is checked before parsing. */
   jsonHeapBytesMax: 192 * 1024 * 1024,
-  /** That memory as a multiple of the text's length, beyond the first MiB. */
+  /** The same estimate may also be at most 1 MiB plus this multiple of the text's length. */
   jsonGrowthMax: 16,
   /** Body of an error response. */
   errorBodyBytesMax: 64 * 1024,
@@ -45,7 +49,10 @@ export const limits = {
   requestTimeoutMs: 30_000,
   /** Time that an idle connection stays open. */
   connectionIdleTimeoutMs: 15_000,
-  /** Repeats of a read whose pooled connection was closed. A gateway may have dropped the whole pool. */
+  /**
+   * How often a GET or HEAD is repeated if its pooled connection turns out to be closed. Several retries may be needed,
+   * because a gateway may have closed all connections of the pool.
+   */
   staleConnectionRetriesMax: 16,
   /** Connections of one server. */
   connectionsMax: 1_000,
@@ -58,11 +65,14 @@ export const limits = {
   credentialFileBytesMax: 1024 * 1024,
   /** Such files in one directory. */
   credentialFilesMax: 64,
-  /** The most recently used tokens, which are hidden in all output. */
+  /** How many of the most recently used secrets are remembered, so that they can be hidden in all output. */
   secretsRememberedMax: 256,
   /** Time for a pipe to deliver a token, key or certificate. */
   credentialPipeTimeoutMs: 60_000,
-  /** How often a cluster's Secrets and ConfigMaps are checked for changes. After a refusal they are read at once. */
+  /**
+   * How often a cluster's Secrets and ConfigMaps are checked for changes. They are also read again at once when a
+   * server refuses the credentials.
+   */
   secretRecheckMs: 10_000,
 
   // Shutdown
@@ -74,7 +84,7 @@ export const limits = {
 
   // Data directories
 
-  /** A control file has about 400 bytes, and 16 for each term in which a compute has written. */
+  /** The size of a control file. It has about 400 bytes, plus 16 for each term in which a compute has written. */
   controlFileBytesMax: 10 * 1024 * 1024,
   /** Items of a list in a control file, such as terms. */
   controlFileListItemsMax: 600_000,
@@ -83,7 +93,9 @@ export const limits = {
 
   /** Segments in a snapshot. Safekeepers have the same limit. */
   snapshotSegmentCountMax: 1_000,
-  /** Segments in a copy. Without remote storage a safekeeper keeps all of them: room for 1.5 TiB. */
+  /**
+   * Segments in a copy of a replica. A safekeeper without remote storage keeps all segments, so this allows 1.5 TiB.
+   */
   copySegmentCountMax: 100_000,
   /** The smallest WAL segment, as in Postgres. */
   walSegmentSizeMin: 1024 * 1024,
@@ -92,7 +104,7 @@ export const limits = {
 
   /** How long a deleted timeline cannot be pulled again. */
   tombstoneLifetimeMs: 24 * 60 * 60 * 1000,
-  /** About 90 bytes a deletion: room for 180,000 within the lifetime. */
+  /** The file with tombstones. Each takes about 90 bytes, so 180,000 deletions within `tombstoneLifetimeMs` fit. */
   tombstoneFileBytesMax: 16 * 1024 * 1024,
   /** How long a deletion waits for a running write of the control file. */
   deletionWaitMs: 30_000,
@@ -117,8 +129,8 @@ export const limits = {
   // Requests to safekeepers, and copies
 
   /**
-   * Zeros after the end-of-archive marker: GNU tar pads archives to a multiple of 10 KiB, or of a larger size on
-   * request.
+   * Zeros after the end marker of a tar archive. GNU tar pads an archive to a multiple of 10 KiB, or of a larger size
+   * if it is told to.
    */
   archiveTrailerBytesMax: 32 * 1024,
   /** Padding, extended headers and skipped entries between two files of an archive from a file or pipe. */
@@ -129,24 +141,29 @@ export const limits = {
   pullHostsMax: 64,
   /** One probe of one safekeeper. */
   probeTimeoutMs: 5_000,
-  /** For each request that compares the bytes of two histories. It comes on top of the time for reading the replicas. */
+  /**
+   * Timeout of each request that compares two histories, such as a read of a fingerprint. This time is added to the
+   * time for reading the replicas.
+   */
   fingerprintTimeoutMs: 4_500,
-  /** The deletion of an excluded replica, which waits for a running upload. */
+  /** Timeout of an exclusion. Before the safekeeper deletes the replica, it waits for a running upload. */
   exclusionTimeoutMs: 120_000,
   /** A list of all timelines of a safekeeper. */
   timelineListTimeoutMs: 30_000,
   /**
-   * A request that reads a few bytes of WAL: a safekeeper may wait 30 s for access to its files, and for a slow disk.
+   * Timeout of a request that reads a few bytes of WAL. It is long because a safekeeper may wait 30 s for access to its
+   * files, and its disk may be slow.
    */
   walReadTimeoutMs: 60_000,
-  /** Silence after which a snapshot stream has stalled. */
+  /** A snapshot counts as stalled if no data arrives for this long. */
   snapshotStallTimeoutMs: 60_000,
 
   // Remote storage
 
   /**
-   * One operation on remote storage, retries included. A copy has at most 1 GiB, one segment. Less than
-   * `snapshotStallTimeoutMs`, because a recipient waits for its first byte meanwhile.
+   * Timeout of one operation on remote storage, including its retries. The largest operation copies one segment, of at
+   * most 1 GiB. The timeout is shorter than `snapshotStallTimeoutMs`, because the recipient of a snapshot may be
+   * waiting for its first byte during the operation.
    */
   remoteStorageTimeoutMs: 45_000,
   /** Attempts of one such operation. */
@@ -170,18 +187,18 @@ export const limits = {
   kubeConnectionsMax: 16,
   /** Connections for watches. */
   kubeWatchesMax: 192,
-  /** Of these, the watches that only save polling. */
+  /** How many of those watches may be optional ones. Without such a watch, its objects are polled instead. */
   kubeOptionalWatchesMax: 128,
   /** Age at which credentials are read again; client-go does the same with token files. */
   kubeAccessLifetimeMs: 60_000,
-  /** Time for a login that a credential plugin asks for; login codes are valid for about as long. */
+  /** Time for a person to log in when a credential plugin asks for that. Login codes are valid for about as long. */
   kubeLoginTimeoutMs: 10 * 60_000,
 
   // Commands
 
   /** Objects that a command shows by default. */
   shownObjects: 20,
-  /** Names that are searched for one like a mistyped name. */
+  /** How many names are compared with a mistyped name to find suggestions. */
   suggestionNamesMax: 10_000,
   /** Names that shell completion offers. */
   completedNamesMax: 2_000,

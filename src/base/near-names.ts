@@ -1,10 +1,13 @@
 import { distance } from 'fastest-levenshtein';
 
 const SHOWN_MAX = 3;
-/** Names are long: one that differs by more than this part is hardly the intended one. */
+/** A name is suggested if the typing errors amount to at most this fraction of its length. One is always allowed. */
 const DISTANCE_PART_MAX = 0.34;
 
-/** The names that `asked` may stand for, the nearest first. Finds typing errors, beginnings and ends. */
+/**
+ * Suggests the names that the user may have meant by `asked`, the closest first. A name matches if it differs only by a
+ * few typing errors, or if it contains `asked`.
+ */
 export function nearNames(asked: string, names: Iterable<string>): string[] {
   const wanted = asked.toLowerCase();
   const near: Array<{ readonly name: string; readonly score: number }> = [];
@@ -21,7 +24,7 @@ export function nearNames(asked: string, names: Iterable<string>): string[] {
     .map(({ name }) => name);
 }
 
-/** Two neighbouring letters in the wrong order are one error, else `dmeo` would not find `demo`. */
+/** The edit distance, except that two swapped neighbouring letters count as one error, so that `dmeo` finds `demo`. */
 function typingErrors(wanted: string, name: string): number {
   let at = 0;
   while (at < name.length && name[at] === wanted[at]) at++;

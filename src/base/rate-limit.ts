@@ -1,16 +1,17 @@
 import type { Clock } from './clock.ts';
 
 /**
- * Unused time that may be made up for. Timers have whole milliseconds and fire late, which is longer than many pieces
- * need: without this a safekeeper's snapshot, in pieces of 8 KiB, got a quarter of the rate.
+ * How much unused time a caller may make up for later by exceeding the rate. Timers count whole milliseconds and fire
+ * late, so the wait after a small piece of data is often too long. Without this allowance, a safekeeper's snapshot,
+ * which arrives in pieces of 8 KiB, reached only a quarter of the rate.
  */
 const SAVED_MS_MAX = 100;
 
-/** Holds everything that shares it to one average rate, after the fact: count what was used, then wait. */
+/** Limits all its users together to one average rate. Each user counts an amount after using it, and then waits. */
 export class RateLimit {
   private readonly perSecond: number;
   private readonly clock: Clock;
-  /** Monotonic time in ms by which everything counted so far may have been used. */
+  /** The monotonic time until which users must wait, so that the amounts counted so far stay within the rate. */
   private paidAtMs = 0;
 
   constructor(perSecond: number, clock: Clock) {

@@ -1,6 +1,6 @@
 /**
- * Calls `read` once for each object and question, for as long as the object lives. The object must not change, and must
- * get a bounded number of questions.
+ * Memoizes `read`: it is called once for each pair of an object and a `question`, and the result is cached for as long
+ * as the object lives. So the object must not change, and the number of different questions must be bounded.
  */
 export function remembered<Part extends object, Answer, Question = undefined>(
   read: (part: Part, question: Question) => Answer,

@@ -1,15 +1,18 @@
 import { limits } from './limits.ts';
 
-/** A shorter one might be an ordinary word. */
+/** Shorter secrets are not hidden, because the same text might also appear in the output as an ordinary word. */
 const REMEMBERED_LENGTH_MIN = 16;
-/** A password may hold slashes, as keys of AWS do. Digits before a slash or a comma are a port. */
+/**
+ * Matches the `user:password@` of a URL. The password may contain slashes, as AWS keys do. But if the colon is followed
+ * by digits and then a slash or a comma, those digits are a port, not a password.
+ */
 const USER_INFO = /:\/\/(?:[^\s"/:@]{0,256}:(?![0-9]+[/,])[^\s"]{0,2048}|[^\s"/]{1,2048})@/g;
 const SECRET_PARAMETER = /([?&][\w-]{0,32}(?:sig|signature|token|secret|password|credential|key)=)[^\s"'&\\]+/gi;
 
-/** Of the whole process, like the output that they must stay out of. The most recently used comes last. */
+/** The secrets to hide, the most recently used last. There is one set for the process, as all output is shared. */
 const remembered = new Set<string>();
 
-/** Call it before a secret is sent anywhere: its recipient may quote it in any text. */
+/** Hides the secret in all later output. Call this before sending the secret, because a server may quote it back. */
 export function rememberSecret(secret: string): void {
   if (secret.length < REMEMBERED_LENGTH_MIN) return;
   remembered.delete(secret);

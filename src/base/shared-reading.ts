@@ -1,7 +1,7 @@
 import type { Clock } from './clock.ts';
 import { NEVER_ABORTED, untilAborted } from './deadline.ts';
 
-/** Age in ms up to which a reading is shared; one request may take as long. */
+/** Callers share a read that started at most this long ago. One request may take just as long. */
 const AGE_MAX_MS = 200;
 
 /** A value that many callers need at once and that is read once for all of them. */
@@ -18,8 +18,8 @@ export class SharedReading<Value> {
   }
 
   /**
-   * Rejects with the reading's failure or the signal's reason. A caller that leaves does not end the reading for the
-   * others.
+   * Returns the result of a recent read, or starts a new read. Rejects with the read's error or the signal's reason.
+   * Aborting the signal does not cancel the read for other callers.
    */
   async get(signal: AbortSignal): Promise<Value> {
     signal.throwIfAborted();
@@ -30,7 +30,10 @@ export class SharedReading<Value> {
     return await untilAborted(this.begin(), signal);
   }
 
-  /** Starts a new reading, after the one under way if there is one. Callers share it until it starts. */
+  /**
+   * Returns the result of a read that starts after this call. If a read is running, the new one starts when that has
+   * ended. All callers that arrive before then share the new read.
+   */
   async getNew(signal: AbortSignal): Promise<Value> {
     signal.throwIfAborted();
     this.next ??= Promise.allSettled([this.latest?.value]).then(() => {

@@ -4,20 +4,20 @@ import { redact } from './secrets.ts';
 const SAMPLE_BYTES = 512;
 
 /**
- * Decodes a text file that a person wrote or exported, with `\n` as line end. Editors, spreadsheets and PowerShell also
- * save UTF-16, byte-order marks and other line ends.
+ * Decodes a text file that a person has written or exported, and converts its line ends to `\n`. It accepts UTF-16 and
+ * byte-order marks, because editors, spreadsheets and PowerShell may save files that way.
  */
 export function decodeText(bytes: Uint8Array): string {
   // The decoder drops a byte-order mark.
   return new TextDecoder(encodingOf(bytes)).decode(bytes).replaceAll(/\r\n?/g, '\n');
 }
 
-/** Whether `value` is a text that is not empty. Kubeconfigs, environments and flags use an empty one for "not set". */
+/** Whether `value` is a non-empty string. In kubeconfigs, environment variables and flags, empty means "not set". */
 export function isSet(value: unknown): value is string {
   return typeof value === 'string' && value !== '';
 }
 
-/** The same text in memory of its own. V8 keeps the whole text that a part was cut from for as long as the part. */
+/** Copies a string. For a substring, V8 keeps the whole original string in memory, but for the copy it does not. */
 export function detached(text: string): string {
   return Buffer.from(text, 'utf8').toString('utf8');
 }
@@ -37,7 +37,7 @@ export function nameAll(kind: string, names: readonly (string | number | bigint)
   return names.length === 1 ? `${kind} ${names[0]}` : `${kind}s ${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
-/** With a full stop, which foreign text may or may not have. */
+/** Appends a full stop unless the text has one. Messages of other programs may or may not end with one. */
 export function sentence(text: string): string {
   return text.endsWith('.') ? text : `${text}.`;
 }
@@ -60,17 +60,23 @@ function encodingOf(bytes: Uint8Array): string {
 /** Escape sequences, line ends and characters that change the direction of writing. */
 const UNPRINTABLE = /[\p{Cc}\p{Zl}\p{Zp}\u202A-\u202E\u2066-\u2069]+/gu;
 
-/** Makes foreign text safe to print within a line: it cannot move the cursor, change colours or show a secret. */
+/** Makes untrusted text safe to print within a line: it cannot move the cursor, change colours or show a secret. */
 export function printable(text: string): string {
   return redact(text).replaceAll(UNPRINTABLE, ' ');
 }
 
-/** The same for finished output. Lines and tabs stay, the rest is escaped, so that JSON keeps its meaning. */
+/**
+ * Like {@link printable}, for output that is already formatted. Newlines and tabs are kept. Other control characters
+ * become `\uXXXX` escapes instead of spaces, so that JSON keeps its meaning.
+ */
 export function printableOutput(text: string): string {
   return escapeControls(redact(text));
 }
 
-/** For stored objects, which programs read as they are. */
+/**
+ * Escapes control characters other than newlines and tabs, but does not redact secrets. Use it for output that programs
+ * must get with its exact values, such as manifests to apply.
+ */
 export function escapeControls(text: string): string {
   const escape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return text.replaceAll(UNPRINTABLE, (run) => run.replaceAll(/[^\n\t]/g, escape));
@@ -81,12 +87,15 @@ export function shellWord(text: string): string {
   return /^[\w./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** The words of a printed command. Quoted ones stay whole. */
+/** Splits a printed shell command into words. A quoted word stays in one piece, with its quotes. */
 export function shellWordsOf(command: string): string[] {
   return command.match(/(?:\\'|[^\s']|'[^']*')+/g) ?? [];
 }
 
-/** Begins the text with a capital letter, unless it begins with a URL, or with the name of a field such as `spec.members` or `guardRollouts`. */
+/**
+ * Begins the text with a capital letter, unless it begins with a URL, or with the name of a field such as
+ * `spec.members` or `guardRollouts`.
+ */
 export function capitalize(text: string): string {
   return /^[a-z]+(\.[a-z]|[A-Z]|:\/\/)/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -1,6 +1,9 @@
 import { Failure } from './failure.ts';
 
-/** The units of Kubernetes, Postgres and safekeepers. For the last, a capital M is a month. */
+/**
+ * The time units that Kubernetes, Postgres and safekeepers use, each with its length in ms. A capital M is not
+ * accepted, because safekeepers read it as a month.
+ */
 const UNITS: ReadonlyArray<readonly [RegExp, number]> = [
   [/^(ms|msec|millis|milliseconds?)$/, 1],
   [/^(s|secs?|seconds?)$/, 1_000],
@@ -20,7 +23,7 @@ export function parseDuration(text: string): number {
   });
 }
 
-/** The same, but NaN for any other text. */
+/** Like {@link parseDuration}, but returns NaN instead of throwing if the text has the wrong form. */
 export function durationMsOf(text: string): number {
   const trimmed = text.trim();
   let totalMs = trimmed !== '' && trimmed.replaceAll(PART, '') === '' ? 0 : Number.NaN;
@@ -31,8 +34,8 @@ export function durationMsOf(text: string): number {
 }
 
 /**
- * The pattern that {@link parseByteSize} accepts, for schemas. A small m is a thousandth for Kubernetes, and a small b
- * may be a bit, so both are refused.
+ * The pattern that {@link parseByteSize} accepts, for use in schemas. It refuses a lower-case `m`, which means a
+ * thousandth in Kubernetes, and a lower-case `b`, which may mean bits.
  */
 export const BYTE_SIZE_PATTERN =
   '^([1-9][0-9]{0,14}|([1-9][0-9]{0,14}([.][0-9]+)?|0?[.]0*[1-9][0-9]*)( ?[kKMGT]i?|[eE][+]?[0-9]{1,2}))( ?B)?(/s)?$';
@@ -46,7 +49,7 @@ export function parseByteSize(text: string): number {
   });
 }
 
-/** The same, but NaN for any other text. */
+/** Like {@link parseByteSize}, but returns NaN instead of throwing if the text has the wrong form. */
 export function bytesOf(text: string): number {
   if (!new RegExp(BYTE_SIZE_PATTERN).test(text.trim())) return Number.NaN;
   const power = ['K', 'M', 'G', 'T'].findIndex((prefix) => text.toUpperCase().includes(prefix)) + 1;

@@ -3,8 +3,8 @@ import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { Failure } from '../base/failure.ts';
 
 /**
- * Why a connection to an IP address is forbidden, as the end of a sentence that begins with the address. Undefined if
- * it is allowed.
+ * Checks an IP address before a connection. Returns undefined if it is allowed. Otherwise it returns the reason, worded
+ * to follow the address in a sentence.
  */
 export type RefusesAddress = (address: string) => string | undefined;
 
@@ -32,8 +32,8 @@ networks.addSubnet('169.254.0.0', 16, 'ipv4');
 networks.addSubnet('fe80::', 10, 'ipv6');
 
 /**
- * Whether an IP address is link-local, in any notation. At such an address clouds give the credentials of a machine to
- * every program on it.
+ * Whether an IP address, in any notation, is link-local. Clouds have their metadata service at such an address, which
+ * gives the machine's credentials to any program that asks.
  */
 export function isLinkLocal(address: string): boolean {
   const [plain = ''] = address.split('%');

@@ -9,7 +9,10 @@ export interface ContentRange {
 
 /** Extracts the content of a body from pieces of any size. Throws a Failure `InvalidResponse` for invalid framing. */
 export interface BodyFraming {
-  /** The next content in `bytes[from, length)`; call it again from its end on. Undefined when all bytes are used up. */
+  /**
+   * Finds the next piece of content in `bytes`, from the offset `from` on. Call it again with the returned `to`.
+   * Returns undefined when `bytes` has no more content.
+   */
   next(bytes: Uint8Array, from: number): ContentRange | undefined;
   /** Whether the body has ended. */
   readonly isComplete: boolean;
@@ -49,15 +52,17 @@ export class UnframedBody implements BodyFraming {
 
 const CR = 0x0d;
 const LF = 0x0a;
-/** A size up to 2^52 - 1, which is exact as a number, and extensions, which are ignored. */
+/**
+ * The line before a chunk: its size, then optional extensions, which are ignored. 13 hex digits fit a number exactly.
+ */
 const CHUNK_HEADER =
   /^([0-9a-fA-F]{1,13})(?:;[!#$%&'*+.^_`|~0-9A-Za-z-]+(?:=(?:[!#$%&'*+.^_`|~0-9A-Za-z-]+|"[\t\x20\x21\x23-\x5b\x5d-\x7e]*"))?)*$/;
-/** Any trailer except those that would frame the body. */
+/** A trailer field. Content-Length and Transfer-Encoding are not allowed as trailers. */
 const TRAILER = /^(?!content-length:|transfer-encoding:)[!#$%&'*+.^_`|~0-9A-Za-z-]+:[\t\x20-\x7e\x80-\xff]*$/i;
 
 /**
  * The chunked coding of RFC 9112, section 7.1, parsed strictly: lines end with CR LF, and a chunk has exactly its
- * stated size. Extensions and trailers are skipped. The line of a chunk and all trailers together are bounded.
+ * stated size. Extensions and trailers are skipped. There are size limits for each line, and for all trailers together.
  */
 export class ChunkedFraming implements BodyFraming {
   readonly endsWithConnection = false;

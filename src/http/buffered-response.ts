@@ -15,13 +15,13 @@ export interface Collecting {
   bytes: number;
 }
 
-/** An ordinary response does not fail because of the large ones beside it. */
+/** A response up to this size never fails because of the limit on the total size of concurrent responses. */
 const ORDINARY_BYTES = 1024 * 1024;
 
 /**
- * Sends a request and collects its response. It avoids the stream that undici's `request` creates for each body, which
- * costs a third of a typical response of a few hundred bytes. Throws the signal's reason, a Failure `BodyTooLarge`, or
- * the error that broke the connection.
+ * Sends a request and collects its response. It avoids undici's `request`, which creates a stream for each body. For a
+ * typical response of a few hundred bytes, that stream is a third of the cost. Throws the signal's reason, a Failure
+ * `BodyTooLarge`, or the error that broke the connection.
  */
 export function requestBuffered(
   dispatcher: Dispatcher,

@@ -43,7 +43,7 @@ export interface HttpStream {
 
 interface ResponseData extends HttpStream {
   readonly body: Dispatcher.ResponseData['body'];
-  /** The one that was sent. */
+  /** The bearer token that was sent with the request. */
   readonly token: string | undefined;
 }
 
@@ -117,8 +117,9 @@ export class HttpClient implements AsyncDisposable {
   }
 
   /**
-   * Like {@link HttpClient.stream}, for gigabytes: a chunk of the body is valid until the next one is requested. Each
-   * download has its own connection. Over plain HTTP it does not use undici, which needs much more CPU time.
+   * Like {@link HttpClient.stream}, but for bodies of gigabytes. A chunk of the body is valid only until the next one
+   * is requested. Each download has its own connection. A download over plain HTTP bypasses undici, which needs much
+   * more CPU time, unless the option `refuses` is set.
    */
   async download(request: DownloadRequest, signal: AbortSignal): Promise<Download> {
     const get: HttpRequest = { ...request, method: 'GET' };
@@ -140,8 +141,8 @@ export class HttpClient implements AsyncDisposable {
   }
 
   /**
-   * Connects to another port of the URL's host, where a server speaks another protocol with the same token. Undefined
-   * unless the URL is that of a whole host. An `https://` URL needs `tls`.
+   * Connects to another port of the URL's host, for another protocol that uses the same token, such as a safekeeper's
+   * Postgres protocol. Returns undefined if the URL has a path, or if it is `https://` and `tls` is not given.
    */
   async connectBeside(
     url: string,
@@ -236,7 +237,7 @@ export class HttpClient implements AsyncDisposable {
     if (signal.aborted) return signal.reason;
     if (cause instanceof Failure) return cause;
     const explanation = explainConnection(url, cause, this.settings?.ca);
-    // The error itself would only add the message of OpenSSL.
+    // Leave out `cause`, which would only add OpenSSL's message to the explanation.
     if (explanation !== undefined) return new Failure('Unreachable', `${method} ${url}: ${explanation}`);
     const detail = describeError(cause) || (errorCode(cause) ?? 'unknown error');
     return new Failure('Unreachable', `${method} ${url}: ${detail}`, { cause });

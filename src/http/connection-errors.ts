@@ -33,7 +33,10 @@ export function explainConnection(url: string, error: unknown, caSetting: string
 
 const CLOSED: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET']);
 
-/** Requests over a connection that had carried a response before, and their errors. Only undici's diagnostics tell. */
+/**
+ * The requests that were sent over a reused connection, and the errors with which such a connection was closed. Only
+ * undici's diagnostics channels show which connection a request has used.
+ */
 const reused = new WeakSet<object>();
 
 subscribe('undici:client:sendHeaders', (message) => {

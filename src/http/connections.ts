@@ -18,30 +18,33 @@ export interface ConnectionOptions {
   readonly serverName?: string;
   /** Read before each new connection; overrides `ca` and `clientCertificate`. */
   readonly tls?: Reloaded<ClientTls>;
-  /** False accepts any certificate. Only for users who requested it by name (`insecure-skip-tls-verify`). */
+  /** False accepts any certificate. Use it only if the user has asked for that with `insecure-skip-tls-verify`. */
   readonly tlsVerify?: boolean;
-  /** Checks the address of every new connection. With a proxy, the proxy decides. */
+  /** Checks the IP address of every new connection. With a proxy there is no check, and the proxy decides. */
   readonly refuses?: RefusesAddress;
   /** Proxy for all requests except downloads over plain HTTP. */
   readonly proxy?: URL;
   /** Resolves host names instead of the system. */
   readonly lookup?: LookupFunction;
-  /** Gets each new connection for requests, unless there is a proxy. It must not read. */
+  /** Called with each new pooled connection, unless there is a proxy. It must not consume data from the socket. */
   readonly onPooled?: (socket: Socket) => void;
 }
 
-/** Downloads read HTTP/1.1 from the socket themselves, and the limit on connections is meant to limit concurrent requests too. */
+/**
+ * HTTP/2 is turned off. Downloads parse HTTP/1.1 from the socket themselves. And with HTTP/2, the limit on connections
+ * would no longer limit the number of concurrent requests.
+ */
 const ONLY_HTTP_1 = { allowH2: false };
 
 const COMMON = {
   ...ONLY_HTTP_1,
   pipelining: 1,
-  // This program has its own deadlines: a pull may send nothing for the whole transfer.
+  // Turn off undici's timeouts, because we have our own. The response to a pull may come only after the whole copy.
   headersTimeout: 0,
   bodyTimeout: 0,
 };
 
-/** A server may have acted on any other request, although no response came. */
+/** Only these requests are safe to repeat. The server may have acted on any other one, even if no response came. */
 const SAFE_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
 /** The connections of one client to all servers. */
@@ -59,7 +62,7 @@ export class Connections {
         : openProxy(options, options.proxy, common);
   }
 
-  /** Repeats a read when its pooled connection turns out to be closed. */
+  /** Sends a request. A GET or HEAD is repeated if its pooled connection turns out to be closed. */
   async send<Answer>(
     method: string,
     request: (dispatcher: Dispatcher) => Promise<Answer>,
@@ -112,7 +115,7 @@ function openProxy(options: ConnectionOptions, proxy: URL, common: typeof COMMON
   return new ProxyAgent({
     ...common,
     uri: proxy.href,
-    // A proxy reads plain HTTP itself, and may refuse tunnels for it.
+    // Send plain HTTP requests directly to the proxy, because it may refuse a CONNECT tunnel for them.
     proxyTunnel: false,
     proxyTls: {
       ...ONLY_HTTP_1,
@@ -152,7 +155,7 @@ function connectWith(options: ConnectionOptions, tls: ClientTls): buildConnector
   const plain = buildConnector(common);
   let secure: buildConnector.connector | undefined;
   return (target, callback) => {
-    // An IP address needs no lookup.
+    // Check the host here as well, because `lookup` is not called if the host is already an IP address.
     const host = target.hostname.replace(/^\[(.*)\]$/, '$1');
     const refusal = refuse(host, refuses);
     if (refusal !== undefined) return callback(refusal, null);

@@ -20,10 +20,10 @@ export interface DownloadOptions {
 }
 
 /**
- * GETs an `http:` URL on its own connection, without a copy or an allocation for each chunk, which saves CPU time
- * (docs/internals/benchmarks.md). Resolves with the headers; the caller must read or destroy the body. `headersSignal`
- * aborts it until the headers have arrived, `signal` after that. Throws the signal's reason, a Failure
- * `InvalidResponse`, or the system's error.
+ * GETs an `http:` URL on a connection of its own. Chunks are neither copied nor allocated, which saves CPU time
+ * (docs/internals/benchmarks.md). Resolves once the headers have arrived; the caller must then read or destroy the
+ * body. `headersSignal` aborts the download before that point, and `signal` after it. Throws the signal's reason, a
+ * Failure `InvalidResponse`, or the system's error.
  */
 export async function download(
   { url, headers, sockets }: DownloadOptions,
@@ -93,8 +93,8 @@ async function readHead(reader: SocketReader): Promise<{ readonly head: Response
 }
 
 /**
- * The content of a body whose first bytes arrived with the head. It is an iterator, because a generator would cost
- * more.
+ * Iterates over the content of a body, beginning with the bytes that arrived together with the headers. It is a class
+ * and not an async generator, because a generator would be slower.
  */
 class ContentReader implements AsyncIterableIterator<Uint8Array> {
   private readonly reader: SocketReader;

@@ -7,8 +7,8 @@ const DEFAULT_PORTS: Readonly<Record<string, string>> = { 'http:': '80', 'https:
 const PROXY_PROTOCOLS: ReadonlySet<string> = new Set(['http:', 'https:', 'socks5:']);
 
 /**
- * The proxy for a URL according to HTTPS_PROXY, HTTP_PROXY and NO_PROXY, by the rules of Go programs. Undefined for a
- * direct connection, which this machine always gets.
+ * The proxy for a URL according to HTTPS_PROXY, HTTP_PROXY and NO_PROXY, by the same rules as in Go programs. Undefined
+ * means a direct connection, which is always used for localhost and loopback addresses.
  */
 export function environmentProxy(target: URL, environment: Environment): URL | undefined {
   const names = target.protocol === 'https:' ? ['HTTPS_PROXY', 'https_proxy'] : ['HTTP_PROXY', 'http_proxy'];
@@ -20,7 +20,7 @@ export function environmentProxy(target: URL, environment: Environment): URL | u
 /** Throws a Failure `BadProxy` that names `source`. */
 export function parseProxy(value: string, source: string): URL {
   const text = value.includes('://') ? value : `http://${value}`;
-  // The proxy resolves names in either case.
+  // Treat `socks5h:` as `socks5:`. With either scheme, it is the proxy that resolves host names.
   const address = text.replace(/^socks5h:/i, 'socks5:');
   const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url !== undefined && PROXY_PROTOCOLS.has(url.protocol) && url.hostname !== '') return url;
@@ -59,7 +59,10 @@ function isWithin(host: string, network: string): boolean {
   return list.check(host, family);
 }
 
-/** `example.com` includes its subdomains, `.example.com` and `*.example.com` mean only those. Each may have a port. */
+/**
+ * Whether a NO_PROXY entry matches the host. `example.com` matches that domain and its subdomains. `.example.com` and
+ * `*.example.com` match only the subdomains. Each form may have a port.
+ */
 function isNamed(host: string, port: string, entry: string): boolean {
   const [, bracketed, plain = '', wantedPort] = /^(?:\[(.+)\]|([^:]*|[^:]*:.*:.*?))(?::([0-9]+))?$/.exec(entry) ?? [];
   const name = (bracketed ?? plain).replace(/^\*(?=[.])/, '');

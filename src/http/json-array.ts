@@ -8,9 +8,10 @@ const [QUOTE, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffe
 const BLANK = /^[ \t\n\r]*$/;
 
 /**
- * Yields the items of an arriving JSON array in batches, so that only a piece of it is in memory. Numbers beyond 2^53
- * are rounded, unless `parse` keeps them. Throws a Failure `InvalidJson` when the text is not an array, and
- * `BodyTooLarge` when an item is longer than `itemBytesMax`. The items before the failure are then only a part.
+ * Parses a JSON array while it arrives, and yields its items in batches, so that the whole text is never in memory.
+ * Numbers beyond 2^53 are rounded, unless `parse` preserves them. Throws a Failure `InvalidJson` if the text is not an
+ * array, and `BodyTooLarge` if an item is longer than `itemBytesMax`. Some items may have been yielded before such a
+ * failure.
  */
 export async function* readJsonArray(
   body: AsyncIterable<Buffer>,
@@ -33,7 +34,7 @@ export async function* readJsonArray(
       rest = [chunk.subarray(cut + 1)];
       restBytes = chunk.length - cut - 1;
     }
-    // One chunk may have any length, but several without the end of an item may not.
+    // Limit the size of an unfinished item. The current chunk is already in memory, so its size is allowed on top.
     if (rest.length > 1 && restBytes > itemBytesMax + chunk.length) {
       throw new Failure('BodyTooLarge', `an item of the list is longer than ${itemBytesMax} bytes`);
     }
@@ -46,7 +47,7 @@ export async function* readJsonArray(
   else yield parseItems(last.subarray(0, -1), parse, false, true);
 }
 
-/** Tracks the nesting byte by byte. In UTF-8 no part of another character equals one of these bytes. */
+/** Tracks the nesting of JSON byte by byte. That is safe in UTF-8, where no multi-byte character has ASCII bytes. */
 class ArrayScanner {
   private depth = 0;
   private readonly strings = new StringSkipper();
@@ -87,7 +88,7 @@ class ArrayScanner {
 /** Parses items between commas, without the outer brackets. The first batch still has the opening one. */
 function parseItems(bytes: Buffer, parse: (text: string) => unknown, isFirst: boolean, mayBeLast = false): unknown[] {
   const text = bytes.toString('utf8');
-  // Otherwise a comma has no item before or after it.
+  // Blank text means that a comma has no item before or after it. Parsing would accept that as an empty array.
   if (BLANK.test(isFirst ? text.replace('[', '') : text)) {
     throw invalid(mayBeLast ? 'it ends with a comma' : 'an item is missing');
   }
@@ -110,7 +111,7 @@ function invalid(problem: string): Failure {
   return new Failure('InvalidJson', `not valid JSON: ${problem}`, { retry: 'never' });
 }
 
-/** The same chunks. Throws a Failure `BodyTooLarge` beyond `bytesMax`. */
+/** Passes the body's chunks through. Throws a Failure `BodyTooLarge` once they total more than `bytesMax`. */
 export async function* boundedBody(body: AsyncIterable<Buffer>, bytesMax: number): AsyncGenerator<Buffer> {
   let sizeBytes = 0;
   for await (const chunk of body) {

@@ -4,9 +4,9 @@ import { StringSkipper } from './json-strings.ts';
 const [QUOTE, COLON, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('":,[]{}');
 
 /**
- * Yields the text of one member of an arriving JSON object, so that a list in it can be read piece by piece. Other
- * members are skipped. Throws a Failure `InvalidJson` when the text is not a whole object with that member; what was
- * yielded before the failure is then only a part.
+ * Yields the raw text of one field's value while a JSON object arrives, so that a large array in that field can be read
+ * piece by piece. Other fields are skipped. Throws a Failure `InvalidJson` if the text is not a complete object with
+ * that field. A part of the value may have been yielded before that failure.
  */
 export async function* readJsonMember(body: AsyncIterable<Buffer>, name: string): AsyncGenerator<Buffer> {
   const scanner = new MemberScanner(name);
@@ -17,14 +17,14 @@ export async function* readJsonMember(body: AsyncIterable<Buffer>, name: string)
   if (!scanner.isWhole) throw invalid(`it is not a complete JSON object with the field ${name}`);
 }
 
-/** Tracks the nesting byte by byte. In UTF-8 no part of another character equals one of these bytes. */
+/** Tracks the nesting of JSON byte by byte. That is safe in UTF-8, where no multi-byte character has ASCII bytes. */
 class MemberScanner {
   /** The wanted name as it is written, with its quotes. */
   private readonly name: Buffer;
   private depth = 0;
   private readonly strings = new StringSkipper();
   private place: 'Before' | 'Inside' | 'After' = 'Before';
-  /** Bytes of the last text directly in the object that equal the name, or -1 when one differs. */
+  /** How many bytes of the latest top-level string have matched `name` so far; -1 once a byte has differed. */
   private matched = 0;
   private hasEnded = false;
 

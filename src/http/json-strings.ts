@@ -1,12 +1,18 @@
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
-/** Skips the strings of arriving JSON, which are most of its bytes. In UTF-8 no part of another character is a quote. */
+/**
+ * Skips over the strings in JSON that arrives in chunks; strings are most of its bytes. Searching bytes for a quote is
+ * safe in UTF-8, where no multi-byte character has ASCII bytes.
+ */
 export class StringSkipper {
-  /** Where the next chunk continues a string: at 1 after a backslash. Undefined outside of strings. */
+  /**
+   * If the last chunk ended inside a string: the offset at which to go on in the next chunk. That is 1 if the chunk
+   * ended with an escaping backslash, and 0 otherwise. Undefined outside a string.
+   */
   private resumesAt: number | undefined;
 
-  /** Position of the first byte that does not belong to a string of earlier chunks. */
+  /** Skips the rest of a string that began in an earlier chunk. Returns the offset after it, or 0 if there is none. */
   resume(chunk: Buffer): number {
     const { resumesAt } = this;
     this.resumesAt = undefined;

@@ -2,10 +2,10 @@ import { parse, stringify } from 'json-custom-numbers';
 import { describeError, Failure } from '../base/failure.ts';
 import { requireBoundedJson } from '../base/json.ts';
 
-/** `"__proto__":`, with any letter escaped. The parser would make its value the object's prototype. */
+/** Matches the key `"__proto__"`, even with escaped letters. The parser would make its value the object's prototype. */
 const PROTOTYPE_KEY =
   /"(?:_|\\u005[fF]){2}(?:p|\\u0070)(?:r|\\u0072)(?:o|\\u006[fF])(?:t|\\u0074)(?:o|\\u006[fF])(?:_|\\u005[fF]){2}"\s*:/;
-/** At most the length of an unsigned 64-bit number. Creating a bigint from millions of digits takes seconds. */
+/** An integer with at most 20 digits, enough for 64 bits. Creating a bigint from millions of digits takes seconds. */
 const INTEGER = /^-?[0-9]{1,20}$/;
 
 /**

@@ -5,8 +5,8 @@ const LABEL = /-----BEGIN ([A-Z0-9 ]+)-----/;
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([^-]*)-----END \1-----\n?/g;
 
 /**
- * Restores the lines of PEM blocks that were joined, indented, folded or escaped. OpenSSL stops reading a bundle at such
- * a block, without an error.
+ * Repairs PEM blocks whose lines were joined, indented, folded or written with a literal `\n`. OpenSSL would stop
+ * reading a bundle at such a block, without an error.
  */
 export function normalizePem(text: string): string {
   return text.replaceAll(BLOCK, (_block, label: string, body: string, at: number) => {
@@ -42,7 +42,7 @@ function parse<Value>(text: string, wanted: string, converter: string, read: () 
   }
 }
 
-/** Binary data decodes to these characters. */
+/** Whether the text was decoded from binary data, which yields NUL or the Unicode replacement character. */
 function isBinary(text: string): boolean {
   return text.includes('\0') || text.includes('\uFFFD');
 }

@@ -12,16 +12,20 @@ const CONTENT_LENGTH = /\ncontent-length: (\d+)/i;
 let setsockopt: ((fd: number, level: number, name: number, value: Int32Array, bytes: number) => number) | undefined;
 
 /**
- * Acknowledges the parts of a response at once. Safekeepers write the head and the body of a debug dump separately, and without
- * TCP_NODELAY: the body waits for the acknowledgement of the head, which Linux delays by 40 ms on a reused connection.
- * Node does not offer the option, and the kernel forgets it with each request. A failure only costs that time.
+ * Makes the socket send a TCP ACK at once for each part of a response (TCP_QUICKACK). Safekeepers write the headers and
+ * the body of a debug dump separately, and without TCP_NODELAY. So the body is not sent until we acknowledge the
+ * headers, and Linux delays that ACK by 40 ms on a reused connection.
+ *
+ * Node has no API for the option, and the kernel resets it with each request, so it is set again whenever data arrives.
+ * If setting it fails, only those 40 ms are lost.
  */
 export function acknowledgeAtOnce(socket: Socket): void {
   if (process.platform !== 'linux') return;
   setsockopt ??= koffi
     .load(null)
     .func('int setsockopt(int fd, int level, int name, const void *value, uint32_t bytes)');
-  // With this listener the socket does not flow, and `data` only shows what its owner reads.
+  // A `readable` listener keeps the socket out of flowing mode. The `data` listener then only observes what the
+  // socket's owner reads.
   socket.on('readable', () => undefined);
   socket.on('data', (piece: Buffer) => {
     if (isWholeResponse(piece)) return;
@@ -30,13 +34,13 @@ export function acknowledgeAtOnce(socket: Socket): void {
   });
 }
 
-/** Its acknowledgement can go with the next request, which saves a packet. */
+/** Whether this piece is a complete response. If so, its ACK can go out with the next request, which saves a packet. */
 function isWholeResponse(piece: Buffer): boolean {
   const head = piece.toString('latin1', 0, HEAD_BYTES_MAX);
   return head.indexOf('\r\n\r\n') + 4 + Number(CONTENT_LENGTH.exec(head)?.[1]) === piece.length;
 }
 
-/** Undefined once the socket is closed, and if a version of Node keeps it elsewhere. */
+/** The socket's file descriptor. Undefined if the socket is closed, or if Node no longer keeps it in `_handle.fd`. */
 export function descriptorOf(socket: Socket): number | undefined {
   const { _handle: handle } = socket as { readonly _handle?: { readonly fd?: unknown } | null };
   return typeof handle?.fd === 'number' && handle.fd >= 0 ? handle.fd : undefined;

@@ -5,7 +5,7 @@ import type { Logger } from '../base/log.ts';
 
 /** A value from files that may change while the program runs. */
 export interface Reloaded<Value> {
-  /** At most `limits.credentialRecheckMs` old. The same object as long as the files do not change. */
+  /** The value, at most `limits.credentialRecheckMs` old. It stays the same object until the files change. */
   current(): Promise<Value>;
   /** Checks the files now. */
   refresh(): Promise<Value>;
@@ -18,21 +18,21 @@ export type ReadTexts = (path: string) => Promise<readonly string[]>;
 export interface CredentialSource {
   readonly read: ReadTexts;
   readonly clock: Clock;
-  /** Gets changes and problems of files, but never their content. */
+  /** Logs that files have changed or cannot be read, but never their content. */
   readonly log: Logger;
 }
 
 /** Named paths, and how to parse their texts. */
 export interface ReloadedOptions<Name extends string, Value> {
-  /** An undefined path has no texts. */
+  /** The paths to read, by name. For a path that is undefined, `parse` gets an empty list of texts. */
   readonly paths: Readonly<Record<Name, string | undefined>>;
   /** Throws for invalid texts. The message must not quote them. */
   readonly parse: (texts: Readonly<Record<Name, readonly string[]>>) => Value | Promise<Value>;
 }
 
 /**
- * Reads the files for the first time. Throws a Failure `CredentialsInvalid` when they are unusable. Later, unusable
- * files leave the last valid value in place, because they may be half replaced.
+ * Reads the files for the first time, and throws a Failure `CredentialsInvalid` if they are unusable. If they become
+ * unusable later, the last valid value stays in use, because somebody may be in the middle of replacing them.
  */
 export async function openReloaded<Name extends string, Value>(
   options: ReloadedOptions<Name, Value>,

@@ -78,7 +78,7 @@ export class RenewableHttpClient implements HttpSender, AsyncDisposable {
   private closeIdle(pool: Pool): void {
     if (!pool.retired || pool.calls > 0) return;
     const forget = () => void this.pools.delete(pool);
-    // Fails when the client is destroyed meanwhile.
+    // `close` rejects if the client is disposed meanwhile. The pool is forgotten in either case.
     pool.http.close().then(forget, forget);
   }
 }

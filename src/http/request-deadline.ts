@@ -2,8 +2,8 @@ import { TIMER_MS_MAX } from '../base/clock.ts';
 import { type Abortable, deadlineExceeded, startTimer, type Timer } from '../base/deadline.ts';
 
 /**
- * Like `startDeadline`, for the steps of one request. It has no AbortController, which costs as much CPU time as parsing
- * the response.
+ * Like `startDeadline`, but cheaper, for the steps of one request. It avoids an AbortController, which would cost as
+ * much CPU time as parsing the response.
  */
 export class RequestDeadline implements Abortable, Disposable {
   aborted = false;

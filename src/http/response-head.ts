@@ -23,8 +23,8 @@ export class ResponseHeadReader {
   private start = 0;
 
   /**
-   * The head, and the number of bytes that belong to it; undefined while it is incomplete. Interim responses (1xx)
-   * count as a part of the following one.
+   * Adds received bytes. Once the head is complete, returns it with the number of these bytes that belong to it; until
+   * then, returns undefined. Interim responses (1xx) are skipped.
    */
   push(bytes: Uint8Array): { readonly head: ResponseHead; readonly usedBytes: number } | undefined {
     const before = this.received.length;

@@ -104,7 +104,7 @@ async function createAnyServer(handler: RequestListener, options: ListenOptions)
     if (next !== shown) server.setSecureContext(secureContextOptions(next));
     shown = next;
   };
-  // Problems with the files are reported where they are read. Here the last valid ones stay in use.
+  // Ignore errors: `tls` logs problems with its files itself, and the last valid certificates stay in use.
   const timer = setInterval(() => void renew().catch(() => undefined), limits.credentialRecheckMs);
   server.once('close', () => clearInterval(timer));
   return server;
@@ -114,7 +114,7 @@ function secureContextOptions({ cert, key, clientCa }: ServerTls) {
   return { cert, key, minVersion: 'TLSv1.2', ...(clientCa === undefined ? {} : { ca: clientCa }) } as const;
 }
 
-/** Closes a server once. */
+/** Starts to track the server's connections, and returns the function that closes the server and all of them. */
 function closer(server: Server | TlsServer): RunningServer['close'] {
   // The HTTP server does not know connections during their TLS handshake, so all sockets are kept here.
   const sockets = new Set<Socket>();

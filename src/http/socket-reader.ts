@@ -2,7 +2,9 @@ import { connect, type LookupFunction, type Socket } from 'node:net';
 import { BufferPool, type LentBuffer } from '../base/buffer-pool.ts';
 import { Failure } from '../base/failure.ts';
 
-/** Few reads from a busy connection, and small enough for the processor's cache. */
+/**
+ * The size of the read buffer: large enough that a busy connection needs few reads, and small enough for the CPU cache.
+ */
 export const READ_BYTES = 512 * 1024;
 const BUFFERS_KEPT_MAX = 16;
 
@@ -12,7 +14,7 @@ export interface SocketTarget {
   readonly lookup?: LookupFunction | undefined;
 }
 
-/** Connections that reuse the same buffers. Disposing it closes the open ones. */
+/** Opens connections that share one pool of read buffers. Disposing it closes all connections that are still open. */
 export class SocketReaders implements Disposable {
   private readonly buffers = new BufferPool(READ_BYTES, BUFFERS_KEPT_MAX);
   private readonly open = new Set<SocketReader>();
@@ -34,8 +36,8 @@ export class SocketReaders implements Disposable {
 }
 
 /**
- * A TCP connection that is read into one buffer. It allocates nothing for arriving data, and reads nothing until
- * somebody asks. It supports one reader at a time.
+ * A TCP connection that is read into one reused buffer. It allocates no memory for arriving data, and pauses after each
+ * piece until `read` is called. Only one `read` may be pending at a time.
  */
 export class SocketReader implements Disposable {
   private readonly socket: Socket;
@@ -44,8 +46,8 @@ export class SocketReader implements Disposable {
   private arrived: Uint8Array | undefined;
   private waiting: { resolve(bytes: Uint8Array | undefined): void; reject(error: Error): void } | undefined;
   /**
-   * Without an error the peer has closed the connection. The error is only created when somebody gets it, because that
-   * takes time.
+   * Set once the connection has ended. `error` is undefined if the peer has closed it normally. Otherwise `error` is a
+   * function, so that the cost of creating an Error is paid only if somebody receives it.
    */
   private end: { readonly error: (() => Error) | undefined } | undefined;
 
@@ -86,7 +88,10 @@ export class SocketReader implements Disposable {
     });
   }
 
-  /** Throws when the connection broke or was destroyed, because earlier data may then be overwritten. */
+  /**
+   * Throws if the connection broke or was destroyed. The data of the last read must not be used then, because its
+   * buffer returns to the pool and may be overwritten.
+   */
   requireWhole(): void {
     if (this.end?.error !== undefined) throw this.end.error();
   }
@@ -96,7 +101,7 @@ export class SocketReader implements Disposable {
     return localAddressOf(this.socket);
   }
 
-  /** One byte for each character. Does not wait for the peer. */
+  /** Sends the text as Latin-1, one byte for each character. Does not wait for the peer. */
   write(text: string): void {
     this.socket.write(text, 'latin1');
   }

@@ -8,13 +8,19 @@ import { TlsReader } from './tls-reader.ts';
 /** A connection with or without TLS. */
 export type ByteConnection = Pick<SocketReader, 'read' | 'write' | 'localAddress' | 'destroy' | typeof Symbol.dispose>;
 
-/** How a protocol that begins in plain text switches to TLS. One byte for each character. */
+/**
+ * How a protocol that begins in plain text switches to TLS: the client sends `request`, and the server responds with
+ * `consent`. Both are Latin-1, one byte for each character.
+ */
 export interface TlsPrelude {
   readonly request: string;
   readonly consent: string;
 }
 
-/** Connects and switches to TLS by `secure`. Throws when the server declines. The signal only covers this call. */
+/**
+ * Connects, negotiates TLS with `prelude`, and then calls `secure` for the handshake. Throws if the server declines.
+ * The signal aborts only this call, not the returned connection.
+ */
 export async function startTls(
   target: SocketTarget,
   prelude: TlsPrelude,
@@ -25,7 +31,7 @@ export async function startTls(
   try {
     plain.write(prelude.request, 'latin1');
     await once(plain, 'readable', { signal });
-    // Any bytes that follow the server's consent to TLS would be unauthenticated.
+    // The response must be exactly the consent. Any further bytes would have arrived before TLS, unauthenticated.
     if ((plain.read() as Buffer | null)?.toString('latin1') !== prelude.consent) {
       throw new Failure('Unreachable', `port ${target.port} of ${target.host} does not offer TLS`);
     }

@@ -25,13 +25,16 @@ export function trustedCas(): readonly string[] {
   return authorities;
 }
 
-/** The same for connections without a client certificate. Created once, because it takes 10 ms. */
+/** A TLS context with {@link trustedCas} and no client certificate. It is cached, because creating it takes 10 ms. */
 export function defaultSecureContext(): tls.SecureContext {
   context ??= tls.createSecureContext({ ca: [...trustedCas()] });
   return context;
 }
 
-/** In PEM. Unreadable files and invalid certificates are skipped, because others may still be useful. */
+/**
+ * Reads the system's CAs as PEM. Unreadable files and text that is no PEM certificate are skipped, because the
+ * remaining certificates may still be useful.
+ */
 export function readSystemCas(environment: Readonly<Record<string, string | undefined>>): string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories, NODE_EXTRA_CA_CERTS: extra } = environment;
   const bundles = isSet(file) ? [file] : isSet(directories) ? [] : BUNDLES;

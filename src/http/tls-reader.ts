@@ -3,8 +3,8 @@ import { Failure } from '../base/failure.ts';
 import { localAddressOf, READ_BYTES } from './socket-reader.ts';
 
 /**
- * Reads a TLS connection like a `SocketReader`. TLS delivers 16 KiB at a time, so a read returns all that has arrived in
- * one turn of the event loop. The socket is paused while a buffer's worth is waiting.
+ * Reads a TLS connection like a `SocketReader`. TLS delivers only 16 KiB at a time, so a read combines all pieces that
+ * have arrived in one turn of the event loop. The socket is paused while `READ_BYTES` or more are waiting to be read.
  */
 export class TlsReader implements Disposable {
   readonly localAddress: string | undefined;
@@ -12,7 +12,7 @@ export class TlsReader implements Disposable {
   private buffer = Buffer.alloc(0);
   private arrived: Buffer[] = [];
   private arrivedBytes = 0;
-  /** Without an error the peer has closed the connection. */
+  /** Set once the connection has ended. `error` is undefined if the peer has closed it normally. */
   private end: { readonly error: Error | undefined } | undefined;
   private wake: () => void = () => undefined;
 
@@ -44,7 +44,7 @@ export class TlsReader implements Disposable {
     return this.buffer.subarray(0, at);
   }
 
-  /** One byte for each character. Does not wait for the peer. */
+  /** Sends the text as Latin-1, one byte for each character. Does not wait for the peer. */
   write(text: string): void {
     this.socket.write(text, 'latin1');
   }
@@ -76,7 +76,10 @@ export class TlsReader implements Disposable {
   }
 }
 
-/** Node allocates each chunk, and V8 would collect the whole heap for every 15 MiB of them. This frees their memory at once. */
+/**
+ * Frees the chunks' memory at once. Node allocates a new buffer for each chunk, and V8 would otherwise run a full
+ * garbage collection for every 15 MiB of them.
+ */
 function free(chunks: readonly Buffer[]): void {
   for (const { buffer, length } of chunks) {
     if (buffer instanceof ArrayBuffer && !buffer.detached && buffer.byteLength === length) buffer.transfer(0);

@@ -51,14 +51,14 @@ export function parseKeyPair(texts: Readonly<Record<keyof KeyPair, readonly stri
   if (!parseCertificate(cert).checkPrivateKey(parsePrivateKey(key))) {
     throw invalid('the private key is not that of the certificate');
   }
-  // Only this call parses the certificates after the first.
+  // Check the rest of the certificate chain, because `parseCertificate` has read only the first certificate.
   createSecureContext({ cert, key });
   return { cert, key };
 }
 
 /**
- * Throws when a text is not a certificate, or one of several is damaged, because connections would silently trust only
- * those before it. An empty list would mean Node's default CAs.
+ * Joins CA certificates into one bundle. Throws if any certificate is invalid, because connections would silently trust
+ * only the certificates before it. Also throws for an empty list, which would mean trusting Node's default CAs.
  */
 export function parseCaBundle(given: readonly string[]): string {
   const texts = given.map(normalizePem);

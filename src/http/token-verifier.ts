@@ -10,7 +10,7 @@ const ALGORITHM = 'EdDSA';
 const CLOCK_TOLERANCE_S = 60;
 /** RFC 6750. Safekeepers require the capital letter. */
 const PREFIX = 'Bearer ';
-/** Also one that is cut off, so that it is refused and not skipped. */
+/** Matches a PEM public key even if its end is missing, so that a truncated key is refused instead of being skipped. */
 const PUBLIC_KEY = /-----BEGIN PUBLIC KEY-----[^-]*(-----END PUBLIC KEY-----)?/g;
 
 /** Result of checking an `Authorization` header. */

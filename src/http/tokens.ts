@@ -4,15 +4,17 @@ import { redact, rememberSecret } from '../base/secrets.ts';
 import { type CredentialSource, openReloaded } from './reloaded.ts';
 
 /**
- * A bearer token that may change while the program runs. `refresh` is called once after a 401, or after a 403, with
- * which safekeepers refuse an expired token.
+ * A bearer token that may change while the program runs. The HTTP client calls `refresh` once after a 401 or a 403.
+ * Safekeepers respond 403 to an expired token.
  */
 export interface TokenSource {
   current(): Promise<string | undefined>;
   refresh(): Promise<string | undefined>;
 }
 
-/** Characters of a bearer token (RFC 6750). Others could change the request that carries it. */
+/**
+ * The characters of a bearer token (RFC 6750). Other characters could alter the HTTP request that carries the token.
+ */
 const TOKEN = /^[A-Za-z0-9._~+/-]+=*$/;
 
 /** Reads the bearer token in a file, without white space around it. Throws a Failure `CredentialsInvalid`. */
@@ -27,8 +29,8 @@ export function fixedToken(text: string): TokenSource {
 }
 
 /**
- * Parses a token without white space around it, also from a header or from JSON. Throws a Failure `CredentialsInvalid`
- * that does not quote the text.
+ * Extracts a token from pasted text, which may have white space, quotes, or a prefix such as `Authorization: Bearer`.
+ * Throws a Failure `CredentialsInvalid` that does not quote the text.
  */
 export function parseBearerToken(text: string): string {
   const token = text
@@ -40,18 +42,25 @@ export function parseBearerToken(text: string): string {
   throw new Failure('CredentialsInvalid', `the token cannot be used: ${problem}`, { retry: 'after-change' });
 }
 
-// Servers may quote what they refuse. Their errors are cleaned here, before anybody shortens or stores them.
+// A server may quote the credentials that it refuses. The functions below redact error responses as they arrive, before
+// other code can truncate or store them.
 
 interface Streamed<Chunk> {
   readonly status: number;
   readonly body: AsyncIterable<Chunk> & { destroy(error?: Error): void };
 }
 
-/** Hiding a placeholder like `x` would garble the messages by which a missing timeline is recognized. */
+/**
+ * A shorter token is redacted only in 401 and 403 responses. Replacing a placeholder token such as `x` everywhere would
+ * garble the error messages by which a missing timeline is recognized.
+ */
 const TOKEN_LENGTH_MIN = 8;
 const SECRET_HEADER = /^(authorization|x-amz-security-token)$/i;
 
-/** Keeps the credentials of a request out of all later output. Signatures are valid only once, and are left out. */
+/**
+ * Hides the credentials in a request's headers from all later output. Request signatures are not remembered, because
+ * each is valid for only one request.
+ */
 export function rememberCredentials(headers: Readonly<Record<string, unknown>>): void {
   for (const [name, value] of Object.entries(headers)) {
     const secret = SECRET_HEADER.test(name) ? /^(?:Bearer |Basic )?(\S+)$/.exec(String(value))?.[1] : undefined;

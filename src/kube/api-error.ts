@@ -55,7 +55,7 @@ export function apiErrorFromStatus(status: unknown, what: string): KubeApiError 
   return new KubeApiError(code, reason, `${what}: ${textOf(record, 'message') ?? reason}`, secondsOf(record));
 }
 
-/** Only seconds, because the API server never sends a date. */
+/** Parses a Retry-After header. Only a number of seconds is accepted, because the API server never sends a date. */
 export function parseRetryAfterMs(header: unknown): number | undefined {
   return typeof header === 'string' && /^[0-9]{1,6}$/.test(header) ? Number(header) * 1_000 : undefined;
 }

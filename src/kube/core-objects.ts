@@ -13,7 +13,7 @@ import type { BuiltIn, KubeList, ResourceType } from './object.ts';
 export type Secret = BuiltIn<V1Secret>;
 export type ConfigMap = BuiltIn<V1ConfigMap>;
 export type Claim = With<BuiltIn<V1PersistentVolumeClaim>, 'spec'>;
-/** At admission a pod has no UID, and that of a Deployment has no name. */
+/** A pod. In an admission request, a new pod has no UID yet, and a Deployment's new pod has no name either. */
 export type Pod = With<BuiltIn<V1Pod>, 'spec'>;
 export type ContainerStatus = AsJson<V1ContainerStatus>;
 export type ContainerState = AsJson<V1ContainerState>;
@@ -35,14 +35,17 @@ export function isReady({ status }: Pod): boolean {
   return status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true;
 }
 
-/** Whether Kubernetes has said so. The pod may respond, but Services no longer lead to it. */
+/**
+ * Whether Kubernetes has explicitly reported the pod as not ready. Such a pod may still respond, but Services no longer
+ * route to it.
+ */
 export function isUnready({ status }: Pod): boolean {
   return status?.conditions?.some((each) => each.type === 'Ready' && each.status !== 'True') === true;
 }
 
 /**
- * Whether the pod is not ready only because its kubelet has stopped reporting. Kubernetes then clears the condition `Ready`, and leaves the
- * conditions from which the kubelet had derived it. The pod's containers may still run and serve.
+ * Whether the pod is not ready only because its kubelet has stopped reporting. In that case Kubernetes marks the pod as
+ * not `Ready`, but leaves `ContainersReady` and the readiness gates true. The pod's containers may still run and serve.
  */
 export function isUnreported(pod: Pod): boolean {
   const holds = (type: string) => pod.status?.conditions?.find((each) => each.type === type)?.status === 'True';
@@ -50,7 +53,10 @@ export function isUnreported(pod: Pod): boolean {
   return !isReady(pod) && ['ContainersReady', ...gates].every(holds);
 }
 
-/** Of all containers. A restart runs no init container, and may find another disk. */
+/**
+ * The total number of restarts of the pod's containers. Restarts matter because they do not run the init containers
+ * again, although the restarted container may find a different disk.
+ */
 export function restartsOf({ status }: Pod): number {
   return (status?.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + (restartCount ?? 0), 0);
 }

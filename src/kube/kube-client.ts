@@ -18,7 +18,7 @@ import {
 } from './object.ts';
 import type { Runtime } from './runtime.ts';
 
-/** As kubectl's, by which audit logs and quotas of the API server tell programs apart. */
+/** Has the same form as kubectl's user agent. The API server's audit logs and quotas tell programs apart by it. */
 const USER_AGENT = `safekeeper-operator/${version} (${process.platform}/${process.arch})`;
 
 /** Selects objects of a type, in the syntax of kubectl. */
@@ -56,15 +56,16 @@ interface ApiRequest {
   readonly body?: unknown;
   readonly contentType?: string;
   readonly bodyBytesMax?: number;
-  /** The decision that led to the request would be outdated by the time of a retry. */
+  /** Do not retry after a 429 or 503. Set this if the decision behind the request may be outdated after the wait. */
   readonly isSentOnce?: boolean;
 }
 
 /**
- * The Kubernetes API over pooled connections. Objects are plain JSON, which the API server has validated. Every call
- * ends within `callTimeoutMs` after it has credentials, for which a person may be asked. It throws a KubeApiError for
- * an unsuccessful response, otherwise the HTTP client's Failure. After a 401 the credentials are read again once; 429
- * and 503 are retried when the server names a time.
+ * A client for the Kubernetes API, with pooled connections. Objects are plain JSON, which the API server has validated.
+ * Every call ends within `callTimeoutMs`, not counting the time to get credentials, for which a person may have to log
+ * in. A call throws a KubeApiError for an unsuccessful response, and the HTTP client's Failure if there is no response.
+ * After a 401, the credentials are read again and the request is repeated once. A 429 or 503 is retried if its
+ * Retry-After header asks for a short wait.
  */
 export class KubeClient implements AsyncDisposable {
   private readonly connections: KubeConnections;
@@ -81,13 +82,14 @@ export class KubeClient implements AsyncDisposable {
     return this.call({ method: 'GET', path: resourcePath(type, at) }, signal);
   }
 
-  /** What is no object, such as `/version` or the log of a pod. */
+  /** GETs a path that does not return a Kubernetes object, such as `/version` or the log of a pod. */
   async text(path: string, query: Readonly<Record<string, string>>, signal: AbortSignal): Promise<string> {
     return (await this.answer({ method: 'GET', path, query }, signal)).text;
   }
 
   /**
-   * Returns one page; pass its `continueToken` for the next. Throws with the reason `Expired` when that took too long.
+   * Returns one page of a list. For the next page, pass this page's `metadata.continue` as `continueToken`. Throws with
+   * the reason `Expired` if that token has become too old.
    */
   async list<T extends KubeObject>(
     type: ResourceType<T>,
@@ -130,7 +132,7 @@ export class KubeClient implements AsyncDisposable {
     return this.patch(type, at, undefined, 'application/merge-patch+json', patch, {}, signal);
   }
 
-  /** Built-in kinds also let this change their annotations. */
+  /** Patches the status subresource. For built-in kinds, such a patch can also change the object's annotations. */
   mergePatchStatus<T extends KubeObject>(
     type: ResourceType<T>,
     at: ObjectName,
@@ -181,7 +183,7 @@ export class KubeClient implements AsyncDisposable {
     await this.call({ method: 'POST', path, body, contentType: 'application/json', isSentOnce: true }, signal);
   }
 
-  /** Passes an eviction with these annotations through admission. It evicts nothing. */
+  /** Sends an eviction with these annotations as a dry run. Admission webhooks see it, but no pod is evicted. */
   async tryEviction(type: ResourceType, at: ObjectName, annotations: object, signal: AbortSignal): Promise<void> {
     const body = { kind: 'Eviction', apiVersion: 'policy/v1', metadata: { name: at.name, annotations } };
     const path = resourcePath(type, at, 'eviction');
@@ -189,8 +191,9 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /**
-   * Opens a watch with bookmarks after `resourceVersion`, which the server ends after `timeoutSeconds`. The body's
-   * lines are WatchMessages. The caller must read or destroy it, and detect its silence.
+   * Opens a watch, with bookmarks, for the changes after `resourceVersion`. The server ends it after `timeoutSeconds`.
+   * Each line of the returned body is a `WatchMessage`. The caller must read or destroy the body, and needs its own
+   * timeout for a watch that stalls.
    */
   async watch(
     type: ResourceType,

@@ -4,14 +4,17 @@ import { HttpClient } from '../http/client.ts';
 import type { HttpConnections, OpenHttp } from '../http/renewable-client.ts';
 import type { AccessSource, KubeAccess } from './access/kube-access.ts';
 
-/** Connections for one set of credentials. Watches have their own, because they would occupy those of calls. */
+/**
+ * The connection pools for one set of credentials. Watches have a separate pool, because they stay open and would use
+ * up the connections for other requests.
+ */
 export interface KubeConnection {
   readonly access: KubeAccess;
   readonly calls: HttpConnections;
   readonly watches: HttpConnections;
 }
 
-/** Connections to one API server, which follow its credentials. */
+/** The connections to one API server. They are replaced when its address or TLS settings change. */
 export class KubeConnections implements AsyncDisposable {
   private readonly access: AccessSource;
   private readonly openHttp: OpenHttp;
@@ -41,7 +44,8 @@ export class KubeConnections implements AsyncDisposable {
   }
 
   /**
-   * A new token needs no new connections. Another server or new TLS material does, and aborts requests on the old ones.
+   * Returns the connections for `access`. If only the token has changed, the old connections are kept. If the server,
+   * the proxy or the TLS settings have changed, new connections are opened, and requests on the old ones are aborted.
    */
   private async connectionFor(access: KubeAccess): Promise<KubeConnection> {
     const last = this.current;

@@ -5,14 +5,14 @@ import type { AsJson, With } from '../base/json.ts';
 export type ObjectMeta = With<AsJson<V1ObjectMeta>, 'name'>;
 export type OwnerReference = AsJson<V1OwnerReference>;
 
-/** Any object of the Kubernetes API as plain JSON. A model class could drop unknown fields. */
+/** Any object of the Kubernetes API, as plain JSON. The library's model classes could drop unknown fields. */
 export interface KubeObject {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: ObjectMeta;
 }
 
-/** One of Kubernetes' own kinds, by client-node's model of it. */
+/** An object of a built-in Kubernetes kind. `Model` is the client library's class for that kind. */
 export type BuiltIn<Model> = KubeObject & AsJson<Omit<Model, keyof KubeObject>>;
 
 /** One page of a list. `continue` is set while there are more. */

@@ -4,13 +4,17 @@ export const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageN
 
 export interface PodTrouble {
   readonly problem: string;
-  /** An init container runs, which may only wait for a pod that cannot start. */
+  /**
+   * Set if an init container is still running. That need not be the root cause of the trouble: `restore` may only be
+   * waiting for another pod, which cannot start.
+   */
   readonly isInitializing?: true;
 }
 
 /**
- * Why a pod's safekeeper does not run, by what the kubelet reports; undefined while its containers run. Changes only with
- * the cause: the kubelet's own messages alternate between an attempt and the pause after it.
+ * Says why a pod's containers do not run, according to the pod's status; undefined while they run. The text changes
+ * only when the cause does. The kubelet's own messages are less stable: they alternate between each attempt and the
+ * back-off after it.
  */
 export function podTrouble({ status }: Pod): PodTrouble | undefined {
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
@@ -19,7 +23,7 @@ export function podTrouble({ status }: Pod): PodTrouble | undefined {
   const stopped = status?.containerStatuses?.find(({ state }) => state?.running === undefined);
   if (stopped === undefined) return undefined;
   if (!waitsForOthers(stopped)) return { problem: containerTrouble(stopped) };
-  // Init containers run one after another.
+  // Init containers run one after another, so the last one that has been started is the one that blocks the pod.
   const current = status?.initContainerStatuses?.findLast((container) => !waitsForOthers(container));
   if (current?.state?.running !== undefined)
     return {
@@ -31,7 +35,7 @@ export function podTrouble({ status }: Pod): PodTrouble | undefined {
   };
 }
 
-/** Of several troubles the one that may cause the others. */
+/** Picks the likeliest root cause among several pods' troubles: the first that is not just a running init container. */
 export function rootTrouble<Each extends PodTrouble>(troubles: readonly Each[]): Each | undefined {
   return troubles.find(({ isInitializing }) => isInitializing !== true) ?? troubles[0];
 }

@@ -8,7 +8,7 @@ export interface ObservedTransfer {
   readonly segments: number;
   /** Undefined until known. */
   readonly totalBytes: number | undefined;
-  /** Average since its start. */
+  /** The average rate since the transfer started. */
   readonly bytesPerSecond: number;
 }
 
@@ -34,17 +34,17 @@ export interface ObservedAgent {
 
 /** Metrics that the agent updates itself. */
 export interface AgentMetrics {
-  /** `status` is `broken` for a response that was cut. */
+  /** The label `status` is `broken` for a response that was not sent completely. */
   readonly requests: Counter<'method' | 'route' | 'status'>;
   readonly requestSeconds: Histogram<'method' | 'route'>;
   readonly transferFailures: Counter<'kind' | 'reason'>;
 }
 
-/** A small response takes about a millisecond, a large snapshot minutes. */
+/** The buckets cover a wide range: a small response takes about a millisecond, and a large snapshot takes minutes. */
 const LATENCY_BUCKETS_SECONDS = [0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300];
 const PREFIX = 'safekeeper_agent_';
 const START_TIME = 'process_start_time_seconds';
-/** Labels of one running transfer; its series end with it. */
+/** The labels of a running transfer. Its time series disappear when the transfer ends. */
 const TRANSFER_LABELS = ['kind', 'tenant', 'timeline'] as const;
 
 /** Call it once per registry. */
@@ -78,8 +78,9 @@ export function createAgentMetrics(registry: Registry, agent: ObservedAgent): Ag
 }
 
 /**
- * Safekeepers use the same name, and this metric shows recoveries whether the recipient was restarted. prom-client's
- * own metric of this name is rounded to seconds and would miss a quick restart.
+ * Exports the agent's start time under the same name as safekeepers do. A recovery reads this metric to notice that the
+ * recipient has restarted. It replaces prom-client's own metric, which is rounded to seconds and would miss a quick
+ * restart.
  */
 function registerStart(registry: Registry, agent: ObservedAgent): void {
   registry.removeSingleMetric(START_TIME);

@@ -6,13 +6,13 @@ export type HealthCheck = () => string | undefined;
 
 export interface HealthOptions {
   readonly registry: Registry;
-  /** These fail only when a restart of the process would help. */
+  /** The checks of /healthz. They should fail only when a restart of the process would help. */
   readonly liveness: Readonly<Record<string, HealthCheck>>;
-  /** These fail while the process cannot do its work yet. */
+  /** The checks of /readyz. They fail while the process cannot do its work yet. */
   readonly readiness: Readonly<Record<string, HealthCheck>>;
   /** Further pages by path. */
   readonly pages?: Readonly<Record<string, (query: URLSearchParams) => Promise<Page>>>;
-  /** Serves those only to this machine or pod. */
+  /** If true, `pages` are served only to requests from localhost, such as those of `kubectl port-forward`. */
   readonly arePagesLocal?: boolean;
 }
 
@@ -54,15 +54,19 @@ export function createHealthHandler(options: HealthOptions): RequestListener {
 }
 
 /**
- * Not all of 127.0.0.0/8: Istio's sidecar passes others' requests on from 127.0.0.6. The host keeps out what other proxies
- * in the pod pass on, and web sites whose name points to a forwarded port.
+ * Whether a request comes from this machine or pod. The source must be exactly 127.0.0.1 or ::1, because Istio's
+ * sidecar forwards outside requests from 127.0.0.6. The Host header must name localhost too. That keeps out requests
+ * which other proxies in the pod forward, and requests of web sites whose DNS name points to a forwarded port.
  */
 function isLocal({ socket, headers }: IncomingMessage): boolean {
   const isFromHere = /^(::1|(::ffff:)?127\.0\.0\.1)$/.test(socket.remoteAddress ?? '');
   return isFromHere && /^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/i.test(headers.host ?? '');
 }
 
-/** Not by `URL`, which throws for `//`: an error here would end the operator. Proxies may send the whole address. */
+/**
+ * The path of a request target, which a proxy may send as a full URL. `new URL` is avoided, because it throws for the
+ * target `//`, and an exception here would crash the operator.
+ */
 function pathOf(target: string): string {
   return target.replace(/^https?:\/\/[^/?#]*/i, '').replace(/[?#].*$/s, '') || '/';
 }

@@ -83,7 +83,7 @@ export function createRuntimeMetrics(registry: Registry): RuntimeMetrics {
     eventsSent: counter('kube_events_total', 'Kubernetes events by outcome.', ['outcome']),
     leader: gauge('leader_election_leader', '1 while this process is the leader, which holds the Lease.', ['name']),
   };
-  // Names of controller-runtime and client-go.
+  // Also export these metrics under the names that controller-runtime and client-go use.
   registerAlias(registry, metrics.reconciles, 'controller_runtime_reconcile_total');
   registerAlias(registry, metrics.reconcileSeconds, 'controller_runtime_reconcile_time_seconds');
   registerAlias(registry, metrics.activeWorkers, 'controller_runtime_active_workers');
@@ -104,7 +104,7 @@ function registerAlias<Label extends string>(registry: Registry, original: Metri
     return { ...shown, name, help: `${shown.help} The same as ${shown.name}.`, values };
   };
   const { labelNames } = original as unknown as { readonly labelNames: readonly Label[] };
-  // The members of a metric that a registry uses.
+  // The alias is no real metric. It has only the members that the registry uses.
   const alias = { name, labelNames, get, reset: () => undefined };
   registry.registerMetric(alias as unknown as Metric<Label>);
 }

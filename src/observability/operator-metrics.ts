@@ -1,6 +1,6 @@
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 
-/** The status of a custom resource; reasons are those of its conditions. */
+/** What the metrics show about a cluster or a timeline. */
 export interface ObservedResource {
   readonly namespace: string;
   readonly cluster: string;
@@ -21,11 +21,11 @@ export interface ObservedReplacement {
 
 export interface ObservedCluster extends ObservedResource {
   readonly replacements: readonly ObservedReplacement[];
-  /** Reasons why it is not protected. */
+  /** The reasons of the cluster's findings, which say why it is not protected. */
   readonly findings?: readonly string[];
 }
 
-/** The redundancy of a timeline in its status. */
+/** What the metrics show about one timeline. */
 export interface ObservedTimeline extends ObservedResource {
   readonly redundancy: Redundancy;
   /** Whether no majority is reachable. */
@@ -50,13 +50,16 @@ export interface ObservedScan {
   readonly cluster: string;
   /** Wall time. */
   readonly scannedAtMs: number;
-  /** Whether it is paused, and none of its safekeepers runs. */
+  /** Whether the cluster is paused, and none of its safekeepers is reachable. */
   readonly isAsleep?: boolean;
 }
 
 /** State of the operator that is read at each scrape. */
 export interface ObservedOperator {
-  /** Equal ones should be the same object, because there may be 100,000. */
+  /**
+   * Yields one entry for each timeline. Timelines in the same state should share one object: entries are first counted
+   * by object identity, which keeps a scrape of 100,000 timelines cheap.
+   */
   timelines(): Iterable<ObservedTimeline>;
   clusters(): Iterable<ObservedCluster>;
   scans(): Iterable<ObservedScan>;
@@ -65,13 +68,13 @@ export interface ObservedOperator {
 
 /** Metrics that the operator updates itself. */
 export interface OperatorMetrics {
-  /** Outcomes of timelines that were announced with an event. */
+  /** Counts the events that the operator has reported about timelines. */
   readonly outcomes: Counter<'reason'>;
   readonly recoveries: Counter<'result' | 'fencing'>;
   readonly recoverySeconds: Histogram<'result'>;
   readonly restoredBytes: Counter;
   readonly restoredAtStart: Counter;
-  /** Elections of connected computes, because a recovery raised the terms. */
+  /** Counts how often a recovery's fence has forced a connected compute into a new election. */
   readonly elections: Counter;
   /** Errors in the operator itself. */
   readonly unexpectedErrors: Counter<'controller'>;
@@ -137,7 +140,7 @@ export function redundancyLevel(redundancy: string | undefined, isQuorumLost: bo
   if (present >= members) return 'full';
   const quorum = Math.floor(members / 2) + 1;
   if (present === quorum) return 'quorum';
-  // Unreachable and deleted replicas are not lost.
+  // With fewer replicas than a quorum, the level is not `below`: the others may only be unreachable or deleted.
   return present > quorum ? 'reduced' : 'unknown';
 }
 
@@ -324,7 +327,10 @@ function tally<Resource>(resources: Iterable<Resource>): Tally<Resource> {
   return counted;
 }
 
-/** The same result for all gauges of a scrape, which are collected in one turn of the event loop. */
+/**
+ * Caches the result of `read` until the next microtask. All gauges of a scrape are collected before then, so they share
+ * one result.
+ */
 function onceATurn<Value>(read: () => Value): () => Value {
   let known: { readonly value: Value } | undefined;
   return () => {

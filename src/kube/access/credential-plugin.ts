@@ -13,7 +13,7 @@ type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
 
 /** Conditions under which a credential plugin runs. */
 export interface PluginTerms {
-  /** Whether a person reads standard error, and can respond if standard input is a terminal. */
+  /** Whether a person is present, who reads standard error and can type a response if standard input is a terminal. */
   readonly isAttended: boolean;
   readonly timeoutMs: number;
 }
@@ -50,7 +50,8 @@ interface Credentials {
 const PROVIDER = 'credential-plugin';
 
 /**
- * A user whose plugin is run by {@link CredentialPlugin}, because the library hides the plugins' messages to people.
+ * Changes a kubeconfig's user so that {@link CredentialPlugin} runs its plugin. The client library could run the plugin
+ * too, but would hide the plugin's messages from the person who has to log in.
  */
 export function withPlugin(user: User, config: PluginConfig): User {
   return { ...user, exec: undefined, authProvider: { name: PROVIDER, config } };
@@ -168,7 +169,10 @@ async function run(
   }
 }
 
-/** Ends the plugin and all processes it has started, unless it shares our terminal, and so our process group. */
+/**
+ * Kills the plugin and all processes that it has started. A plugin that shares our terminal is in our own process
+ * group, so in that case only the plugin's process is signalled.
+ */
 function stop(child: ChildProcess, { isAttended }: PluginTerms): void {
   if (isAttended || child.pid === undefined) {
     child.kill();
@@ -191,7 +195,7 @@ function isInteractive(command: string, { interactiveMode }: PluginConfig, { isA
   return canAnswer && interactiveMode !== 'Never';
 }
 
-/** Collects the beginning of a stream, as much as credentials may have. */
+/** Collects a stream's text. Further text is dropped once the size limit for credentials is reached. */
 function collect(stream: Readable | null): { readonly text: string } {
   const collected = { text: '' };
   stream?.setEncoding('utf8').on('data', (chunk: string) => {

@@ -35,9 +35,12 @@ export interface KubeTls {
 }
 
 export interface AccessSource {
-  /** At most a minute old. */
+  /** Returns the address and credentials, which were read at most a minute ago. */
   current(): Promise<KubeAccess>;
-  /** Reads everything again, unless that has happened since `refused` was returned. */
+  /**
+   * Call this when the server has refused the credentials in `refused`. It reads the kubeconfig and the credentials
+   * again, unless they were already read again after `refused`.
+   */
   refresh(refused: KubeAccess): Promise<KubeAccess>;
 }
 
@@ -47,12 +50,12 @@ export interface KubeConfigLocation {
   readonly context?: string;
 }
 
-/** For programs without a person. */
+/** How credential plugins run in a program that no person attends, such as the operator. */
 export const UNATTENDED: PluginTerms = { isAttended: false, timeoutMs: limits.kubeCallTimeoutMs };
 
 /**
- * Access through the official client library, which supports pods, kubeconfigs, OIDC and client certificates. Importing
- * it takes half a second, so that happens with the first call.
+ * Gets the address and credentials through the official client library, which supports service accounts, kubeconfigs,
+ * OIDC and client certificates. Importing the library takes half a second, so it is imported only on first use.
  */
 export function kubeConfigAccess(location: KubeConfigLocation, clock: Clock, plugins = UNATTENDED): AccessSource {
   return new CachedAccess(clock, () => loadKubeConfig(location, clock, plugins));
@@ -64,8 +67,8 @@ export function fixedAccess(access: KubeAccess): AccessSource {
 }
 
 /**
- * Avoids reading files for every request. A credential plugin runs again when its credentials expire, or when the
- * server refuses them.
+ * Caches the address and credentials, so that files are not read for every request. A credential plugin runs again when
+ * its credentials expire, or when the server refuses them.
  */
 class CachedAccess implements AccessSource {
   private readonly clock: Clock;

@@ -7,9 +7,10 @@ import { didYouMean, nearNames } from '../../base/near-names.ts';
 import { decodeText } from '../../base/text.ts';
 import { completeUser, type KubeUser } from './kubeconfig-user.ts';
 
-// A separate import, so that a bundler can leave out the rest of the library.
+// kube-access.ts loads this file with a dynamic import. The library's classes are imported here by name, so that a
+// bundler can leave out the rest of the library.
 
-/** The library's cluster, with fields that it ignores. */
+/** A kubeconfig's cluster as the client library has it, plus fields that the library ignores. */
 export interface KubeCluster extends Cluster {
   /** For the credential plugin of the user, if it requests information about the cluster. */
   readonly pluginConfig?: unknown;
@@ -18,8 +19,8 @@ export interface KubeCluster extends Cluster {
 type Options = Parameters<KubeConfig['loadFromFile']>[1];
 
 /**
- * The library's class, which ignores the `tokenFile` of a user and merges the files of $KUBECONFIG differently than
- * kubectl. Throws a Failure `KubeConfigInvalid` that names the file.
+ * Extends the client library's `KubeConfig` to behave like kubectl. The library alone ignores a user's `tokenFile`, and
+ * merges the files of $KUBECONFIG differently. Errors are thrown as a Failure `KubeConfigInvalid` that names the file.
  */
 export class FileKubeConfig extends KubeConfig {
   /** Whether this program runs in a pod and uses its API server. */
@@ -31,7 +32,7 @@ export class FileKubeConfig extends KubeConfig {
     const directory = dirname(file);
     try {
       const content = readKubeconfig(file);
-      // An incomplete entry matters only to the context that uses it.
+      // Skip incomplete entries instead of failing, because such an entry matters only if the current context uses it.
       this.loadFromString(JSON.stringify(content), { ...options, onInvalidEntry: 'filter' });
       this.makePathsAbsolute(directory);
       const users = contentByName(content.users, 'user');
@@ -42,7 +43,7 @@ export class FileKubeConfig extends KubeConfig {
         return pluginConfig === undefined ? cluster : { ...cluster, pluginConfig };
       });
     } catch (error) {
-      // Later lines of the message, and the cause, quote the file with its secrets.
+      // Keep only the first line of the message, and drop the cause. The rest may quote secrets from the file.
       const message = String(error instanceof Error ? error.message : error);
       const [why] = (error instanceof Error && 'syscall' in error ? whyUnusable(error) : message).split('\n');
       throw invalid(`the kubeconfig ${file} cannot be read: ${why}`);
@@ -68,8 +69,8 @@ export class FileKubeConfig extends KubeConfig {
   }
 
   /**
-   * Returns a user without credentials if the context has none. Otherwise the library would ignore the cluster's
-   * CAs.
+   * If the context has no user, returns a user without credentials. Without any user, the library would ignore the
+   * cluster's CAs.
    */
   override getCurrentUser(): KubeUser {
     return super.getCurrentUser() ?? { name: '' };
@@ -88,12 +89,12 @@ export class FileKubeConfig extends KubeConfig {
     this.isInCluster = true;
   }
 
-  /** Replaces the library's last resort, a server on this machine. */
+  /** The library calls this if it finds no configuration, to fall back to a server on localhost. We fail instead. */
   override loadFromClusterAndUser(): never {
     throw invalid('there is no $KUBECONFIG, no ~/.kube/config and no service account of a pod: use --kubeconfig');
   }
 
-  /** Settings of earlier files win. */
+  /** Merges in another kubeconfig. If a setting is in both, the one that was loaded earlier wins. */
   private addMissing(file: string, options: Options): void {
     const other = new FileKubeConfig();
     other.loadFromFile(file, options);
@@ -128,18 +129,21 @@ function invalid(message: string): Failure {
 
 type Fields = Record<string, unknown>;
 
-/** kubectl treats the empty name like any other; the library refuses it. */
+/** Stands in for an empty name of a context, cluster or user. kubectl accepts an empty name; the library does not. */
 const UNNAMED = '(unnamed)';
 const YAML_1_1_TRUE = /^(true|yes|y|on)$/i;
 
-/** By path. A pipe has its text only once, but a kubeconfig is read again when the server refuses its credentials. */
+/**
+ * The text of each kubeconfig that came from a pipe, by path. A pipe can be read only once, but the kubeconfig is
+ * needed again when the server refuses its credentials.
+ */
 const pipes = new Map<string, string>();
 
 /** Reads a kubeconfig as leniently as kubectl, into the form that the library accepts. */
 function readKubeconfig(file: string): Fields {
   const text = pipes.get(file) ?? decodeText(readFileSync(file));
   if (!statSync(file).isFile()) pipes.set(file, text);
-  // Only the first document counts, and of a repeated key the last value.
+  // Use only the first YAML document. If a key is repeated, its last value counts (`json: true`).
   const first = text.split(/^(?:---|\.\.\.)(?=\s|$)/m).find((document) => /^[ \t]*[^\s#%]/m.test(document));
   const content = loadYaml(first ?? '{}', { json: true });
   if (!isObject(content)) throw new Error('it is not a YAML mapping with clusters, users and contexts');
@@ -165,7 +169,7 @@ function entries(list: unknown, field: string, complete: (fields: Fields) => Fie
   }));
 }
 
-/** YAML makes a date of a name like 2025-05-01. */
+/** Converts a YAML value back to a string. The YAML parser turns a name such as 2025-05-01 into a date. */
 function textOf(value: unknown): string {
   if (value instanceof Date) return value.toISOString().replace('T00:00:00.000Z', '');
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';

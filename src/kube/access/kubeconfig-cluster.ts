@@ -30,8 +30,9 @@ export function describeForPlugin(config: FileKubeConfig): PluginCluster {
 }
 
 /**
- * Completes the address like kubectl: `host:port` uses TLS if any is configured. For plain HTTP it disables
- * verification, because the library refuses it otherwise.
+ * Completes the cluster's address as kubectl does: a bare `host:port` gets `https://` if the kubeconfig has TLS
+ * settings, and `http://` otherwise. For plain HTTP, `skipTLSVerify` is set, because the library refuses such an
+ * address without it.
  */
 export function withAddress(cluster: KubeCluster, user: User): KubeCluster {
   const { name, caFile, caData, skipTLSVerify } = cluster;

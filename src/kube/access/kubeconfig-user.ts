@@ -10,12 +10,15 @@ import { withOidcLogin } from './oidc-login.ts';
 /** Headers by which a user impersonates another one. */
 export type Impersonation = Readonly<Record<string, string | string[]>>;
 
-/** The library's user, with fields that it ignores. */
+/** A kubeconfig's user as the client library has it, plus fields that the library ignores. */
 export interface KubeUser extends User {
   readonly impersonation?: Impersonation;
 }
 
-/** `raw` is the `user` of the same entry in the kubeconfig `file`. Its paths are relative to `directory`. */
+/**
+ * Adds what the client library has not read to `user`, and chooses the kind of credentials as kubectl does. `raw` is
+ * the same user as it is written in the kubeconfig `file`. Paths in it are relative to `directory`.
+ */
 export function completeUser(user: User, raw: unknown, file: string, directory: string): KubeUser {
   const entry = isObject(raw) ? raw : {};
   const complete = { ...user, password: user.password ?? '', impersonation: impersonationOf(entry) };
@@ -37,7 +40,7 @@ export function completeUser(user: User, raw: unknown, file: string, directory: 
   return user.authProvider?.name === 'oidc' ? withOidcLogin(complete, file, directory) : complete;
 }
 
-/** A command with a slash is relative to the kubeconfig. Any other one is searched on the PATH. */
+/** Resolves a plugin's command. A command with a slash is relative to the kubeconfig; others are found on the PATH. */
 function besideKubeconfig(plugin: PluginConfig, directory: string): PluginConfig {
   return plugin.command?.includes('/') === true ? { ...plugin, command: resolve(directory, plugin.command) } : plugin;
 }
@@ -51,7 +54,7 @@ function isReadable(path: string): boolean {
   }
 }
 
-/** Like kubectl, ignores all fields without `as`. */
+/** The headers for the user's `as…` fields. As in kubectl, `as-uid` and the others are ignored unless `as` is set. */
 function impersonationOf(entry: Readonly<Record<string, unknown>>): Impersonation {
   const { as, 'as-uid': uid, 'as-groups': groups, 'as-user-extra': extra } = entry;
   if (!isSet(as)) return {};
@@ -64,7 +67,7 @@ function impersonationOf(entry: Readonly<Record<string, unknown>>): Impersonatio
   return headers;
 }
 
-/** API servers read headers as UTF-8, but Node writes each character as one byte. */
+/** Encodes a header value as UTF-8, which API servers expect. Node sends each character of a header as one byte. */
 function toHeader(value: unknown): string {
   return Buffer.from(String(value), 'utf8').toString('latin1');
 }

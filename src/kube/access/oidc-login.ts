@@ -106,7 +106,10 @@ async function refresh(login: Login): Promise<OidcConfig> {
   }
 }
 
-/** Providers expect the client's secret in a header or in the body. Like kubectl, tries the header first. */
+/**
+ * Refreshes the tokens. Some providers expect the client secret in a header, and others in the body. Like kubectl, this
+ * tries the header first.
+ */
 async function requestTokens(http: HttpClient, discoveryUrl: URL, config: OidcConfig) {
   const { 'client-id': id = '', 'client-secret': secret = '', 'refresh-token': refreshToken = '' } = config;
   for (const each of [secret, refreshToken]) rememberSecret(each);
@@ -126,7 +129,7 @@ async function requestTokens(http: HttpClient, discoveryUrl: URL, config: OidcCo
   }
 }
 
-/** Gives the library our proxy, CAs and limits. */
+/** A `fetch` for the OIDC library that uses our HTTP client, with its proxy, CAs and limits. */
 function fetchWith(http: HttpClient): oidc.CustomFetch {
   return async (url, { headers, body, signal = NEVER_ABORTED }) => {
     const content = body instanceof URLSearchParams ? ({ method: 'POST', body: body.toString() } as const) : {};
@@ -137,7 +140,7 @@ function fetchWith(http: HttpClient): oidc.CustomFetch {
   };
 }
 
-/** Deeper causes hold the response, with its tokens. */
+/** Describes an error of the OIDC library. Only its first cause is used, because deeper ones may contain tokens. */
 function explain(error: unknown): string {
   if (error instanceof oidc.ResponseBodyError) return [error.error, error.error_description].filter(isSet).join(': ');
   const { message, cause } = error as Error;
@@ -151,7 +154,7 @@ function casOf(config: OidcConfig, directory: string): string | undefined {
   return file === '' ? undefined : decodeText(readFileSync(resolve(directory, file)));
 }
 
-/** Saves the tokens if possible. Otherwise only this process can use them. */
+/** Saves the new tokens in the kubeconfig if possible. If that fails, only this process can use them. */
 function save({ user, file, config }: Login, tokens: OidcConfig): void {
   try {
     const path = realpathSync(file);
@@ -167,11 +170,11 @@ function save({ user, file, config }: Login, tokens: OidcConfig): void {
     Object.assign(stored, tokens);
     replaceFile(path, dumpYaml(content));
   } catch {
-    // The next process refreshes them again, or asks for a new login.
+    // Ignore the error. The next process refreshes the tokens again, or asks for a new login.
   }
 }
 
-/** Keeps the owner, who may be another user than that of this process. */
+/** Replaces a file atomically. It keeps the file's mode and its owner, who may not be the user of this process. */
 function replaceFile(path: string, text: string): void {
   const { mode, uid, gid } = statSync(path);
   const building = `${path}.${randomName()}`;

@@ -12,7 +12,10 @@ import type { Runtime } from '../runtime.ts';
 export interface Leadership extends AsyncDisposable {
   /** Aborted with a Failure `LeadershipLost` when the lease could not be renewed in time. */
   readonly signal: AbortSignal;
-  /** Also false when the process was frozen past its deadline and no timer has run yet. */
+  /**
+   * Whether this process still holds the lease. Unlike `signal`, this checks the clock. So it is already false if the
+   * process was frozen past its deadline, and no timer has run yet.
+   */
   isHeld(): boolean;
 }
 
@@ -23,15 +26,15 @@ export interface HeldLeaseOptions {
   readonly name: string;
   readonly identity: string;
   readonly times: LeaseTimes;
-  /** The Lease that renews or recreates `lease`. */
+  /** Returns the Lease object to write in order to renew `lease`, or to create it again. */
   readonly renewal: (lease: Lease) => Lease;
   /** Called after each attempt to renew, with the problem or undefined. */
   readonly onTry: (problem: string | undefined) => void;
-  /** The holder of another lease that includes this process's work, if there is one. */
+  /** Returns the holder of the senior lease (see `LeaderElectorOptions.senior`), if that lease is held. */
   readonly findSenior: (signal: AbortSignal) => Promise<string | undefined>;
 }
 
-/** After this time it is left to expire. */
+/** Timeout for releasing the lease. A lease that cannot be released in this time is left to expire. */
 const RELEASE_TIMEOUT_MS = 1_000;
 
 /** A held lease, renewed until it is lost or disposed. */
@@ -72,8 +75,9 @@ export class HeldLease implements Leadership {
   }
 
   /**
-   * For a renewal that has just been confirmed. Other processes count from when the API server stored it, which may be
-   * as early as its start, so that a slow response cannot extend the time beyond the lease's duration.
+   * The time until which this process may lead, after a renewal that began at `startedMs` has just been confirmed. That
+   * is normally `renewDeadlineMs` from now. But other processes may have seen the renewal as early as `startedMs`. So
+   * after a slow response the time is shortened, to end before they consider the lease expired.
    */
   private deadlineOf(startedMs: number): number {
     const { durationMs, renewDeadlineMs, retryPeriodMs } = this.options.times;
@@ -94,7 +98,7 @@ export class HeldLease implements Leadership {
     this.end(new Failure('LeadershipLost', `the lease ${name} was lost: ${why}`));
   }
 
-  /** Independent of a renewal that hangs. */
+  /** Ends the leadership at its deadline. This is a separate loop, so that it works even while a renewal hangs. */
   private async watchDeadline(): Promise<void> {
     const { clock } = this.options.runtime;
     while (!this.signal.aborted) {
@@ -109,7 +113,7 @@ export class HeldLease implements Leadership {
     const renewals = new Set<Promise<void>>();
     while (!this.signal.aborted) {
       await runtime.clock.sleep(times.retryPeriodMs, this.signal).catch(() => undefined);
-      // Starts another renewal beside one that hangs.
+      // If an earlier renewal still has no response, wait a little for it. Then start another one in any case.
       if (renewals.size > 0) await this.untilAnswered(renewals, times.renewDeadlineMs / 2 - times.retryPeriodMs);
       if (this.signal.aborted) break;
       // A process that was frozen must not renew an expired lease.
@@ -122,7 +126,10 @@ export class HeldLease implements Leadership {
     await Promise.all(renewals);
   }
 
-  /** Apart from the renewals, so that a slow response delays none of them. */
+  /**
+   * Ends the leadership when another process holds the senior lease. This is a separate loop, so that a slow read of
+   * that lease delays no renewal.
+   */
   private async watchSenior(): Promise<void> {
     const { runtime, times, findSenior } = this.options;
     while (!this.signal.aborted) {
@@ -134,7 +141,7 @@ export class HeldLease implements Leadership {
     }
   }
 
-  /** Waits until one of the renewals is confirmed, or the time is up. */
+  /** Waits until one of the renewals has succeeded or failed, or until the timeout. */
   private async untilAnswered(renewals: Iterable<Promise<void>>, timeoutMs: number): Promise<void> {
     const answered = new AbortController();
     const signal = AbortSignal.any([answered.signal, this.signal]);
@@ -160,7 +167,7 @@ export class HeldLease implements Leadership {
       if (this.signal.aborted) return;
       const isConflict = isApiError(error, 'Conflict');
       if (isConflict || isApiError(error, 'NotFound')) await this.lookAgain(known, attempt.signal);
-      // Two renewals of the same Lease: the other one succeeded.
+      // The conflict was with another renewal by this process, which has succeeded. So there is nothing to report.
       if (isConflict && this.lease !== known) return;
       onTry(describeError(error));
       runtime.log.warn({ lease: name, error: describeError(error) }, 'Lease not renewed');
@@ -168,7 +175,9 @@ export class HeldLease implements Leadership {
   }
 
   /**
-   * The Lease was written or deleted: by another holder, by a renewal whose response was lost, or by a restored backup.
+   * Reads the Lease again after a renewal found it changed or deleted. The cause may be another holder, our own renewal
+   * whose response was lost, or a restored backup. If another process holds the Lease, the leadership ends. A deleted
+   * Lease is created again.
    */
   private async lookAgain(known: Lease, signal: AbortSignal): Promise<void> {
     const { client, namespace, name, identity, renewal } = this.options;
@@ -197,7 +206,7 @@ export class HeldLease implements Leadership {
     try {
       await client.replace(LEASES, free(this.lease), limit).catch(async (error: unknown) => {
         if (!isApiError(error, 'Conflict')) throw error;
-        // The last renewal succeeded, but its response was not awaited.
+        // Our last renewal may have been stored, although we did not wait for its response. Retry with the new version.
         const current = await client.get(LEASES, { namespace, name }, limit);
         if (current.spec?.holderIdentity === identity) await client.replace(LEASES, free(current), limit);
       });

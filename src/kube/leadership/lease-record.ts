@@ -1,7 +1,7 @@
 import type { V1Lease } from '@kubernetes/client-node';
 import type { BuiltIn, ResourceType } from '../object.ts';
 
-/** `holderIdentity` is absent when it is released. */
+/** A Kubernetes Lease. `spec.holderIdentity` is absent once the lease has been released. */
 export type Lease = BuiltIn<V1Lease>;
 
 export const LEASES: ResourceType<Lease> = {

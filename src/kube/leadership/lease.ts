@@ -17,13 +17,17 @@ export interface LeaderElectorOptions {
   /** Unique for each process: two with the same identity would both lead. */
   readonly identity: string;
   readonly times?: LeaseTimes;
-  /** Name of a lease whose holder also does this process's work. While it is held, this process stands by. */
+  /**
+   * The name of a *senior* lease, whose holder also does this process's work: an operator for all namespaces. While the
+   * senior lease is held, this process stands by.
+   */
   readonly senior?: string;
 }
 
 /**
- * Leader election like client-go's: a lease is free when its content has not changed for its duration by our own clock,
- * so wrong clocks do no harm. A lease is no fence: for a moment two processes may lead.
+ * Leader election as in client-go. A lease counts as free once it has not changed for its duration, measured by our own
+ * clock. So clock skew between nodes does no harm. A lease does not guarantee exclusion: for a moment, two processes
+ * may both lead.
  */
 export class LeaderElector {
   private readonly options: LeaderElectorOptions;
@@ -45,7 +49,7 @@ export class LeaderElector {
     assert(durationMs > renewDeadlineMs && renewDeadlineMs > retryPeriodMs, 'duration > renew deadline > retry period');
   }
 
-  /** Why the leader is not known, or undefined; for readiness. */
+  /** Why the last attempt to read or renew the lease has failed; undefined if it succeeded. For the readiness probe. */
   get unreadable(): string | undefined {
     return this.problem === undefined ? undefined : `the lease ${this.options.name}: ${this.problem}`;
   }
@@ -111,7 +115,7 @@ export class LeaderElector {
     this.runtime.log.info({ lease, holder }, 'Standing by: another process holds the lease');
   }
 
-  /** The holder of a lease that includes this process's work, if there is one. */
+  /** Returns the holder of the senior lease, if one is configured and held. */
   private async readSenior(signal: AbortSignal): Promise<string | undefined> {
     const { client, namespace, senior } = this.options;
     if (senior === undefined) return undefined;
@@ -159,7 +163,7 @@ export class LeaderElector {
 class LeaseObserver {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly durationMs: number;
-  /** The last content of the lease, and when it was first seen. */
+  /** The resourceVersion of the lease at the last read, and when that version was first seen. */
   private observed: { readonly version: string | undefined; readonly atMs: number } | undefined;
 
   /** `durationMs` is for leases without a duration. */
@@ -181,8 +185,8 @@ class LeaseObserver {
 }
 
 /**
- * The leader's work. Its signal is aborted when the lease is lost. In a process that was frozen `isLeading` shows the
- * loss first.
+ * The work that the leader does. `signal` is aborted when the lease is lost. If the process was frozen, `isLeading`
+ * returns false even before the signal is aborted.
  */
 export type Work = (signal: AbortSignal, isLeading: () => boolean) => Promise<void>;
 

@@ -8,7 +8,7 @@ import { LANES, type Priority, type QueueObserver, WorkQueue } from './queue.ts'
 import type { Runtime } from '../runtime.ts';
 import type { Source } from './source.ts';
 
-/** `Done`: the next reconcile comes from a source. */
+/** `Done` means that the key is not reconciled again until something enqueues it. */
 export type ReconcileResult = { readonly kind: 'Done' } | { readonly kind: 'RequeueAfter'; readonly delayMs: number };
 
 /**
@@ -63,9 +63,9 @@ export class Controller {
   }
 
   /**
-   * Waits until the sources are in sync, then reconciles. Aborting `drain` stops it in order: it takes no new keys, and
-   * running reconciles may finish within `drainTimeoutMs`. Aborting `signal`, for a lost lease, cancels them at once.
-   * Throws a Failure `CacheSyncTimeout` when the sources do not get in sync. Call it once.
+   * Waits until the sources have synced, then runs the workers. Aborting `drain` stops the controller gracefully: it
+   * takes no new keys, and running reconciles get `drainTimeoutMs` to finish. Aborting `signal`, as after a lost lease,
+   * cancels them at once. Throws a Failure `CacheSyncTimeout` if the sources do not sync in time. Call this only once.
    */
   async run(drain: AbortSignal, signal: AbortSignal): Promise<void> {
     const stop = AbortSignal.any([drain, signal]);

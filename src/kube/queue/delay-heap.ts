@@ -17,7 +17,7 @@ export class DelayHeap<Key> {
     return position === undefined ? Number.POSITIVE_INFINITY : this.timeAt(position);
   }
 
-  /** A known key keeps the earlier time. */
+  /** Adds the key. If the key is already in the heap, it keeps the earlier of the two times. */
   addEarliest(key: Key, atMs: number): void {
     const position = this.positions.get(key);
     if (position === undefined) {

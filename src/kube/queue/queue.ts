@@ -24,8 +24,8 @@ export interface WorkQueueOptions {
   readonly clock: Clock;
   readonly observer?: QueueObserver;
   /**
-   * How many keys of the retry lane may be processed at once. Less than the workers, so that healthy keys always find
-   * one.
+   * How many keys of the retry lane may be processed at once. Set it below the number of workers, so that keys that
+   * keep failing cannot occupy all workers.
    */
   readonly retryConcurrencyMax: number;
   /** The longest backoff; by default 1000 s. */
@@ -38,13 +38,14 @@ const RETRY_CAP_MS = 1_000_000;
  * Every eighth take returns the key that has waited longest, so that many user changes do not starve the other lanes.
  */
 const FAIR_TURN = 8;
-/** Without a reason, each abort would build an error with a stack trace that nobody reads. */
+/** The reason for cancelling a timer. Without a given reason, each abort would build an error with a stack trace. */
 const EARLIER_ALARM = new Error('an earlier alarm was set');
 
 /**
- * Keys that need a reconcile. Each key is in the queue once and is never processed twice at the same time: a key added
- * while it is processed comes again afterwards. A reconcile serves all earlier requests, so taking a key also drops
- * its delayed add. Workers call `take`, then `forget` or `retry`, then `done`.
+ * The keys that need a reconcile. A key is in the queue at most once, and is never processed by two workers at once: if
+ * it is added while it is being processed, it is queued again afterwards. Taking a key also cancels a pending
+ * `addAfter` for it, because the reconcile covers all earlier requests. A worker calls `take`, then `forget` or
+ * `retry`, then `done`.
  */
 export class WorkQueue<Key extends string> {
   private readonly clock: Clock;
@@ -246,7 +247,10 @@ function higher(a: Lane, b: Lane): Lane {
 /** A queue of distinct keys, first come first served. Any key can be removed in constant time. */
 export class KeyQueue<Key> {
   private readonly since = new Map<Key, number>();
-  /** Kept between two takes, because a new iterator would pass the holes that removed keys leave in the map. */
+  /**
+   * An iterator over `since` that is kept between calls of `head`. A new iterator would be slow, because it has to skip
+   * the holes that removed keys leave in the map.
+   */
   private cursor: IterableIterator<Key> | undefined;
   private first: Key | undefined;
 

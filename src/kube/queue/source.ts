@@ -20,8 +20,8 @@ export interface WatchesOptions<T> {
 }
 
 /**
- * Uses the objects of a reflector as a source. `keysOf` must not throw. An update enqueues the keys of the old and the
- * new object.
+ * Creates a source from the objects of a reflector. `keysOf` returns the keys to reconcile for an object, and must not
+ * throw. For an update, the keys of both the old and the new object are enqueued.
  */
 export function watches<T extends KubeObject>(
   reflector: Pick<Reflector<T>, 'store'>,
@@ -43,7 +43,7 @@ export function watches<T extends KubeObject>(
   };
 }
 
-/** True unless an update left everything that users write unchanged; for `when`. */
+/** A filter for `when`. It skips updates that change none of: spec, labels, annotations and deletion timestamp. */
 export function intentChanged<T extends KubeObject>(change: Change<T>): boolean {
   if (change.kind !== 'Updated') return true;
   const [before, after] = [change.previous.metadata, change.object.metadata];

@@ -4,15 +4,16 @@ import { KubeApiError } from '../api-error.ts';
 import { isObject } from '../../base/json.ts';
 import type { ResourceType } from '../object.ts';
 
-/** After this time everything is written again, because the CRD may have been updated. */
+/** The gaps are forgotten after this time, and the full status is tried again, as the CRD may have been updated. */
 const KNOWN_FOR_MS = 10 * 60_000;
 const GAPS_MAX = 100;
-/** Longer values are not remembered; their field is left out whatever it contains. */
+/** If a longer value is refused, the value is not remembered. Its field is then left out whatever it contains. */
 const VALUE_CHARS_MAX = 256;
 
 /**
- * Parts of the written statuses that the CustomResourceDefinition on the API server does not know. They are left out,
- * because a refused status would stop everything that depends on it. Paths have no list indexes.
+ * Tracks the *gaps* of an outdated CRD: the status fields and values that the operator writes, but the installed CRD
+ * does not know. These parts are left out of later writes. Otherwise the API server would refuse the whole status, and
+ * everything that depends on the status would stop. The stored paths have no list indexes.
  */
 export class CrdGaps {
   private readonly type: ResourceType;
@@ -20,7 +21,7 @@ export class CrdGaps {
   private readonly log: Logger;
   /** `path`, or `path=value` when only this value is refused. */
   private readonly unknown = new Set<string>();
-  /** Fields without which their object is refused. */
+  /** Paths of fields that the CRD requires. If such a field is left out, the object around it must be left out too. */
   private readonly required = new Set<string>();
   /** Problems that were logged already. */
   private readonly logged = new Set<string>();
@@ -50,7 +51,10 @@ export class CrdGaps {
     return (this.strip(status, 'status') ?? {}) as Status;
   }
 
-  /** Whether the refusal of `status` revealed a new gap, so that a shorter status may succeed. */
+  /**
+   * Learns gaps from the error with which the API server has refused `status`. Returns true if there was a new gap, so
+   * that a retry without it may succeed.
+   */
   learn(error: unknown, status: unknown): boolean {
     if (!(error instanceof KubeApiError)) return false;
     const before = this.unknown.size + this.required.size;

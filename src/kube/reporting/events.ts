@@ -11,7 +11,7 @@ import type { BuiltIn, KubeObject, ResourceType } from '../object.ts';
 import type { Runtime } from '../runtime.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-/** With the fields that our own events have. */
+/** A Kubernetes Event, with the fields marked as required that our own events always have. */
 export type KubeEvent = With<BuiltIn<CoreV1Event>, 'type' | 'reason' | 'message' | 'lastTimestamp' | 'count'> & {
   readonly involvedObject: With<AsJson<V1ObjectReference>, 'apiVersion' | 'kind' | 'name'>;
 };
@@ -33,7 +33,10 @@ export interface EventNote {
   readonly reason: string;
   /** One sentence; truncated to 1024 characters. */
   readonly message: string;
-  /** It reports an act that cannot be seen again later. Its sender limits the rate of these. */
+  /**
+   * Set for an event that should not be dropped, because it reports a one-time action that cannot be observed later. It
+   * is exempt from the object's rate limit, and has a backlog twice as large. So its sender must limit the rate.
+   */
   readonly isKept?: boolean;
 }
 
@@ -46,10 +49,10 @@ export interface EventRecorderOptions {
   readonly instance: string;
 }
 
-/** Repeated equal notes about the same object. */
+/** The repetitions of one event: notes about the same object with the same type, reason and message. */
 interface Series {
   readonly id: string;
-  /** The event as last written; its name is empty before. */
+  /** The Event as it was created. Its name is empty until it has been created. */
   event: KubeEvent;
   count: number;
   lastTimestamp: string;
@@ -72,7 +75,7 @@ export class EventRecorder {
   private readonly runtime: Runtime;
   private readonly series = new LRUCache<string, Series>({ max: limits.eventSeriesMax });
   private readonly buckets = new LRUCache<string, TokenBucket>({ max: limits.eventSeriesMax });
-  /** By series id, so that a repetition needs no second place. */
+  /** The series that wait to be sent. They are stored by id, so that a repeated event takes no second entry. */
   private readonly backlog = new Map<string, Series>();
   private sending = false;
   private wake: (() => void) | undefined;

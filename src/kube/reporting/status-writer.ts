@@ -16,7 +16,7 @@ export interface StatusWriterOptions<Status, T extends WithStatus<Status>> {
   readonly fieldManager: string;
   /** Whether a decision based on `cached` is still valid for the newer `current`. By default it never is. */
   readonly isUpToDate?: (cached: T, current: T) => boolean;
-  /** Learns which parts of a status the API server refuses. */
+  /** If set, the parts of a status that an outdated CRD refuses are learned, and left out of later writes. */
   readonly gaps?: CrdGaps;
 }
 
@@ -53,13 +53,16 @@ export class StatusWriter<Status, T extends WithStatus<Status>> {
       reflector.putOwnWrite(object);
       return { kind: 'Written', object };
     } catch (error) {
-      // Refused parts are left out, so that nothing has to wait for newer CRDs.
+      // If an outdated CRD has refused parts of the status, retry without them instead of waiting for a newer CRD.
       if (gaps?.learn(error, known) !== true) throw error;
       return await this.write(cached, status, signal);
     }
   }
 
-  /** Retries when others write unrelated fields all the time, so that the status is written eventually. */
+  /**
+   * Applies the status. After a conflict, it retries with the current version if `isUpToDate` allows that. Otherwise
+   * frequent changes of unrelated fields by others could keep the status from ever being written.
+   */
   private async apply(cached: T, metadata: ObjectMeta, status: Status, signal: AbortSignal): Promise<T> {
     const { client, type, fieldManager, isUpToDate, reflector } = this.options;
     for (let tries = 1, { resourceVersion } = metadata; ; tries++) {
@@ -70,7 +73,8 @@ export class StatusWriter<Status, T extends WithStatus<Status>> {
         if (isUpToDate === undefined || tries === TRIES_MAX || !isApiError(error, 'Conflict')) throw error;
         const current = await client.get(type, metadata, signal);
         if (current.metadata.uid !== metadata.uid || !isUpToDate(cached, current)) {
-          // A watch that has gone silent would otherwise keep every status from being written until it is given up.
+          // Put the current version into the cache. If the watch has stalled, the cache would otherwise stay outdated,
+          // and every write would conflict until the watch times out.
           reflector.putOwnWrite(current);
           throw error;
         }

@@ -2,10 +2,13 @@ import type { Clock } from '../../base/clock.ts';
 import { type KubeList, keyOf, type KubeObject } from '../object.ts';
 import type { Reflector } from './reflector.ts';
 
-/** A watch may be silent without having ended. */
+/** A kept list is not used after this time, because the watch may have stalled without having been closed. */
 const AGE_MS_MAX = 60_000;
 
-/** The last list of what a reflector watches. It counts as current while the open watch has the same versions. */
+/**
+ * Caches the last list of the objects that a reflector watches. The list counts as current while the watch is open, and
+ * the reflector's store has the same objects with the same resource versions.
+ */
 export class KeptList<T extends KubeObject> {
   private readonly reflector: Reflector<T>;
   private readonly clock: Pick<Clock, 'monotonicMs'>;

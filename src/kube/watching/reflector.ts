@@ -14,7 +14,10 @@ export interface BackoffPolicy {
   readonly initialMs: number;
   readonly factor: number;
   readonly capMs: number;
-  /** 1 spreads each pause over one to two times its length, so that many clients do not return together. */
+  /**
+   * Random extra length, as a fraction of the pause: with 1, a pause is one to two times as long. This keeps many
+   * clients from retrying at the same moment.
+   */
   readonly jitter: number;
 }
 
@@ -49,13 +52,13 @@ export interface ReflectorOptions<T extends KubeObject, IndexName extends string
   /** Removes unused fields before an object is stored. It must keep the metadata's name, uid and versions. */
   readonly transform?: (object: T) => T;
   readonly indexes?: Readonly<Record<IndexName, IndexFunction<T>>>;
-  /** A watch that is unreachable for longer is dead, because bookmarks come about once a minute. */
+  /** A watch that sends nothing for this long counts as dead. A working watch sends a bookmark about once a minute. */
   readonly stallTimeoutMs?: number;
 }
 
 /** The next step of the reflector. A list is atomic: the store gets all of it or nothing. */
 type State =
-  /** `afterSilence`: nothing has come through the watch, which only matters if something has changed meanwhile. */
+  /** `afterSilence`: the last watch timed out without data. That is logged as a warning only if changes were missed. */
   | { readonly kind: 'Listing'; readonly afterSilence?: boolean }
   | { readonly kind: 'Watching'; readonly resourceVersion: string }
   | { readonly kind: 'Pausing'; readonly pauseMs: number; readonly next: State };
@@ -73,15 +76,15 @@ const BACKOFF = { initialMs: 800, factor: 2, capMs: 30_000, jitter: 1 } as const
 const WATCH_SECONDS_MIN = 300;
 export const STALL_TIMEOUT_MS = 100_000;
 /**
- * A connection that breaks after this time had no problem of its own: load balancers close idle ones after half a
- * minute.
+ * If a watch's connection breaks after at least this time, that counts as a normal end and not as a failure. Load
+ * balancers may close idle connections after half a minute.
  */
 const LIVED_MS = 10_000;
-/** Age at which a cache without confirmation by a list, a change or a bookmark is listed again. */
+/** If no list, change or bookmark has confirmed the cache for this long, the next step after a watch is a new list. */
 const UNCONFIRMED_MS_MAX = 5 * 60_000;
 /**
- * A watch closed earlier than this had an unknown version: some servers close it without a message, instead of
- * responding 410.
+ * If a watch is closed within this time and without any message, the server probably does not know our resource
+ * version. Some servers close the watch in that case, instead of responding 410.
  */
 const EARLY_CLOSE_MS = 2_000;
 
@@ -175,14 +178,15 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
       if (continueToken !== '') {
         // The API server prepares the next page while this one is read.
         next = client.list(type, selection ?? {}, continueToken, signal);
-        // Awaited only if this page can be read.
+        // Avoid an unhandled rejection: if processing this page throws, `next` is never awaited.
         next.catch(() => undefined);
       }
       for (const item of page.items) {
         const known = this.store.get(keyOf(item));
         const object = this.transform(item);
-        // Keeps the known object, so that a new list of an unchanged cache does not double the memory. An equal version
-        // is no proof: after a restored backup the API server assigns the same ones again.
+        // Reuse the cached object if it is equal, so that listing an unchanged cache again does not double the memory.
+        // Compare the content, not only the version: after a restored backup, the API server assigns the same versions
+        // again.
         items.push(known !== undefined && isDeepStrictEqual(known, object) ? known : object);
       }
       if (continueToken === '') return { items, resourceVersion };
@@ -289,7 +293,8 @@ function withoutManagedFields<T extends KubeObject>(object: T): T {
 }
 
 /**
- * After a server error the watch continues from the same version. Any other refusal means that the version is unusable.
+ * Decides how to go on after an error. After a network error, a 429 or a server error, the watch continues from the
+ * same resource version. Any other error response means that the version is unusable, so a new list is needed.
  */
 function watchEndOf(error: unknown): WatchEnd {
   const keepsVersion = !(error instanceof KubeApiError) || error.code === 429 || error.code >= 500;

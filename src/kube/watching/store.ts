@@ -15,8 +15,9 @@ export type ChangeHandler<T> = (change: Change<T>) => void;
 export type IndexFunction<T> = (object: T) => readonly string[];
 
 /**
- * The cache of one resource type, filled by a reflector. Reads are synchronous and return shared objects that nobody
- * may change. An object that we have written may be stored ahead of the watch, which then reports no change.
+ * The cache of one resource type, filled by a reflector. Reads are synchronous, and return shared objects that nobody
+ * may modify. The result of our own write may be stored before the watch delivers it. That delivery is then not
+ * reported as a change.
  */
 export class Store<T extends KubeObject, IndexName extends string = string> {
   private readonly objects = new Map<ObjectKey, T>();
@@ -26,7 +27,10 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
   private readonly ahead = new Set<ObjectKey>();
   private readonly syncWaiters: Array<() => void> = [];
   private synced = false;
-  /** Of the last deletion or list: an object that is older and not stored was deleted. */
+  /**
+   * The resource version of the last deletion or list. If an object is not newer than this and is not in the store, it
+   * has been deleted.
+   */
   private absenceVersion: string | undefined;
 
   constructor(indexes: Readonly<Record<IndexName, IndexFunction<T>>>) {
@@ -71,8 +75,8 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
   }
 
   /**
-   * A list that begins now includes all earlier own writes, or whatever has replaced them: a restored backup may have
-   * removed versions.
+   * Call this before a list is requested. The list will include all our earlier writes, or whatever has replaced them.
+   * So from now on it may overwrite them even with a lower version, as it must after a restored backup.
    */
   startList(): void {
     this.ahead.clear();
@@ -102,7 +106,8 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
     if (previous !== undefined && this.isStale(key, previous, object)) return;
     this.ahead.delete(key);
     const isSameVersion = previous?.metadata.resourceVersion === object.metadata.resourceVersion;
-    // The watch delivers a version once. A list may have another object with the same version.
+    // From the watch, the same version means the same object. From a list, compare the content too, because a restored
+    // backup can give the same version to different content.
     if (isSameVersion && (!listed || isDeepStrictEqual(previous, object))) return;
     this.set(key, object, previous);
     if (previous === undefined) {
@@ -115,7 +120,7 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
     }
   }
 
-  /** `object` is its last state. */
+  /** Removes a deleted object. `object` is its last state. */
   remove(object: T): void {
     const key = keyOf(object);
     this.absenceVersion = object.metadata.resourceVersion;
@@ -128,9 +133,10 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
   }
 
   /**
-   * Stores the API server's response to our own write, so that the next decision does not use the old state. Only a
-   * newer version of an existing object counts, because its deletion may have been seen before. Handlers are called
-   * now, because the response may include changes of others, and not again by the watch.
+   * Stores the API server's response to our own write, so that the next decision does not use the old state. The
+   * response is ignored unless the store has an older version of the same object, because the watch may already have
+   * reported the object's deletion. Handlers are called now, because the response may include changes by others. They
+   * are not called again when the watch delivers this version.
    */
   putOwnWrite(object: T): void {
     const key = keyOf(object);
@@ -142,7 +148,10 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
     this.notify({ kind: 'Updated', object, previous, listed: false });
   }
 
-  /** Stores an object that we have created, unless the watch was quicker with it, or with its deletion. Handlers are not called. */
+  /**
+   * Stores an object that we have created, unless the watch has already delivered the object, or may have delivered its
+   * deletion. Handlers are not called.
+   */
   putOwnCreation(object: T): void {
     const key = keyOf(object);
     if (this.objects.has(key) || !isNewer(object, this.absenceVersion)) return;
@@ -196,7 +205,10 @@ class Index<T> {
   }
 }
 
-/** Resource versions of one type are increasing numbers (KEP-5504). If they are not, nothing counts as newer. */
+/**
+ * Whether the object's resource version is greater than `version`. The versions of one type are increasing decimal
+ * numbers (KEP-5504). If either version is absent, the object does not count as newer.
+ */
 function isNewer(object: KubeObject, version: string | undefined): boolean {
   const own = object.metadata.resourceVersion;
   if (own === undefined || version === undefined || own === version) return false;
