@@ -6,21 +6,21 @@ import { parseTenantId, type TenantId } from '../domain/ids.ts';
 import type { TokenVerifier } from '../http/token-verifier.ts';
 
 /**
- * Who may call a route where tokens are required.
- * `TenantOfPath`: the token of the tenant in the path.
- * `TenantOfBody`: the same for the body; the handler checks it after reading the body.
+ * Who may call a route when the agent requires tokens.
  * `SafekeeperOnly`: only a token with all permissions on this safekeeper.
+ * `TenantOfPath`: such a token, or the token of the tenant that the request's path names.
+ * `TenantOfBody`: the same for the tenant that the body names. The handler checks that after reading the body.
  */
 export type Access = 'Anyone' | 'TenantOfPath' | 'TenantOfBody' | 'SafekeeperOnly';
 
-/** Rights of a caller. Without tokens every caller is `Safekeeper`. */
+/** The permissions of a caller. If the agent requires no tokens, every caller has those of `Safekeeper`. */
 export type Caller =
   /** May call only routes that are open to anyone. */
   | { readonly kind: 'Anyone' }
   | { readonly kind: 'Tenant'; readonly tenantId: TenantId }
   | { readonly kind: 'Safekeeper' };
 
-/** Claims of tokens for safekeepers; other scopes are for other services. */
+/** The JWT claims that a safekeeper accepts. Tokens with other scopes are meant for other Neon services. */
 const claimsSchema = z.discriminatedUnion('scope', [
   z.object({ scope: z.literal('safekeeperdata') }),
   z.object({ scope: z.literal('tenant'), tenant_id: z.string() }),

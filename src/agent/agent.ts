@@ -37,7 +37,7 @@ export interface AgentOptions {
   readonly server?: AgentServerOptions;
   /** Checks the tokens of clients. Without it no token is required. */
   readonly tokens?: TokenVerifier;
-  /** For the agent's metrics and others that `GET /metrics` shall include; by default a new one. */
+  /** The registry that `GET /metrics` serves. The agent adds its own metrics to it. By default a new registry. */
   readonly registry?: Registry;
   readonly files: FileSystem;
   readonly diskUsage: DiskUsageProbe;
@@ -49,7 +49,7 @@ export interface AgentOptions {
   /** Returns letters and digits, different at each call. */
   readonly random: () => string;
   readonly log: Logger;
-  /** Longest pause of a snapshot or a pull; by default `limits.snapshotStallTimeoutMs`. */
+  /** How long a snapshot or a pull may make no progress; by default `limits.snapshotStallTimeoutMs`. */
   readonly stallTimeoutMs?: number;
   /** Test hook that keeps a snapshot under way. */
   readonly afterSnapshotList?: DonateOptions['afterList'];

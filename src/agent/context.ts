@@ -24,10 +24,10 @@ export interface AgentContext {
   readonly diskUsage: DiskUsageProbe;
   /** For requests to other safekeepers. */
   readonly http: HttpClient;
-  /** Remote storage of the safekeepers. Without it timelines that are partly there cannot be sent. */
+  /** The safekeepers' remote storage. Without it, the agent cannot send snapshots of offloaded timelines. */
   readonly remoteStorage: RemoteStorage | undefined;
   readonly clock: Clock;
-  /** Longest pause of a snapshot or a pull. */
+  /** How long a snapshot or a pull may make no progress. */
   readonly stallTimeoutMs: number;
   readonly afterSnapshotList: DonateOptions['afterList'];
   /** `host:port`; known once the server listens. */
@@ -48,7 +48,7 @@ export function observeAgent(timelines: TimelineMap, transfers: TransferRegistry
   };
 }
 
-/** Average since the start as a whole number; 0 while no time has passed. */
+/** A transfer's average speed since it started, rounded to a whole number; 0 while no time has passed. */
 export function bytesPerSecond({ bytes, elapsedMs }: TransferProgress): number {
   return elapsedMs > 0 ? Math.round((bytes * 1000) / elapsedMs) : 0;
 }

@@ -31,8 +31,8 @@ const FLAGS = [
 ] as const;
 
 /**
- * `dump_all` selects all parts that are not set. The term history is part of the control file unless
- * `dump_term_history=false`. Throws a Failure `InvalidRequest`.
+ * Parses the query of `GET /v1/debug_dump`. `dump_all` is the default for each part whose own flag is absent. The term
+ * history is included in the control file unless `dump_term_history=false`. Throws a Failure `InvalidRequest`.
  */
 export function parseDebugDumpQuery(query: URLSearchParams): DebugDumpQuery {
   const flags = new Map<(typeof FLAGS)[number], boolean>();
@@ -71,9 +71,9 @@ function refuse(name: string, problem: string): never {
 const CHUNK_CHARS = 32 * 1024;
 
 /**
- * `GET /v1/debug_dump`: the JSON of safekeepers, but streamed, so that memory does not grow with the number of
- * timelines. `finish_time` therefore comes last. Parts that were not requested are null, and so are those of a deleted
- * directory.
+ * `GET /v1/debug_dump`: the same JSON as a safekeeper's, but streamed, so that memory does not grow with the number of
+ * timelines. `finish_time` therefore comes last. A part of a timeline's entry is null if it was not requested, or if it
+ * is read from a directory that has been deleted meanwhile.
  */
 export function debugDump(context: AgentContext): Handler {
   return async (call) => {
@@ -102,7 +102,10 @@ async function* streamDump(
   yield Buffer.from(`${text}],${stringifyLosslessJson(rest).slice(1)}`);
 }
 
-/** Looks up a single timeline directly, because recoveries request one after another. */
+/**
+ * The timelines that the query selects. A single timeline is looked up without listing all of them, because recoveries
+ * send one such request for each timeline.
+ */
 function askedFor(timelines: TimelineMap, { tenantId, timelineId }: DebugDumpQuery): Timeline[] {
   if (tenantId !== undefined && timelineId !== undefined) {
     const lookup = timelines.find({ tenantId, timelineId });
@@ -132,7 +135,7 @@ function dumpControlFile(timeline: Timeline, query: DebugDumpQuery) {
   return controlFileToJson(query.termHistory ? controlFile : { ...controlFile, termHistory: [] });
 }
 
-/** An agent accepts no WAL, so a safekeeper's state in memory is the state on disk, and there are no connections. */
+/** The `memory` part of a dump. An agent accepts no WAL, so it reports the state on disk, and no connections. */
 function dumpMemory(timeline: Timeline) {
   const { controlFile, flushLsn } = timeline;
   const epochStart = controlFile.termHistory.findLast((entry) => entry.lsn <= flushLsn);

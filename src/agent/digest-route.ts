@@ -17,8 +17,8 @@ interface WalRange {
 }
 
 /**
- * `GET …/digest?from_lsn=…&until_lsn=…`: the SHA-256 of a range of WAL, by which peers learn whether it is readable. An
- * agent reads only its own disk; WAL in remote storage counts as missing.
+ * `GET …/digest?from_lsn=…&until_lsn=…`: the SHA-256 of a range of WAL. Peers use it to learn whether that WAL is
+ * readable. An agent reads only its own disk, so WAL that is only in remote storage counts as missing.
  */
 export function digestRoute({ timelines, files }: AgentContext): Handler {
   return async (call) => {
@@ -83,7 +83,7 @@ async function digest(
   return hash.digest('hex');
 }
 
-/** With the message of safekeepers. */
+/** `problem` should be the message that a safekeeper gives in the same case. */
 function unreadable(problem: string): Failure {
   return new Failure('WalNotReadable', problem, { retry: 'after-change' });
 }

@@ -5,7 +5,7 @@ import type { FileSystem, OpenFile } from '../disk/file-system.ts';
 import { isSegmentFileName } from '../safekeeper/wal/wal-segment.ts';
 import type { TransferMemory } from '../transfer/transfer-memory.ts';
 
-/** Buffers to read into, at most as long as `zeros`. */
+/** Memory for searching files for zeros. A read buffer is compared with `zeros`, so it must not be longer than that. */
 export type ScanMemory = Pick<TransferMemory, 'readBuffers' | 'zeros'>;
 
 /** A file of a timeline's directory as `debug_dump` shows it. */
@@ -22,8 +22,9 @@ export interface DumpedFile {
 }
 
 /**
- * The regular files of a timeline's directory by name, WAL segments last; undefined when the directory is gone. Each
- * file is read from both ends up to the first byte that is not zero. Files deleted meanwhile are left out.
+ * Describes the regular files of a timeline's directory, sorted by name with WAL segments last. Returns undefined when
+ * the directory is gone. Each file is read from both ends up to the first byte that is not zero. Files deleted
+ * meanwhile are left out.
  */
 export async function dumpDiskContent(
   files: FileSystem,
@@ -62,7 +63,10 @@ export async function walLastModified(files: FileSystem, directory: string): Pro
   return latestMs === undefined ? undefined : new Date(latestMs).toISOString();
 }
 
-/** Timelines may be deleted, and their files replaced, during the dump. */
+/**
+ * Returns undefined if `read` finds no such file or directory. During a dump, timelines may be deleted and their files
+ * replaced.
+ */
 async function unlessGone<Output>(read: () => Promise<Output>): Promise<Output | undefined> {
   try {
     return await read();
@@ -113,7 +117,9 @@ class ZeroScan implements Disposable {
   private readonly file: OpenFile;
   private readonly buffer: LentBuffer;
   private readonly zeros: Buffer;
-  /** The last piece, so that a small file is read only once. */
+  /**
+   * The piece that was read most recently. It is kept so that the searches from both ends read a small file only once.
+   */
   private piece: { readonly from: number; readonly to: number; readonly bytes: Buffer } | undefined;
 
   constructor(file: OpenFile, { readBuffers, zeros }: ScanMemory) {

@@ -3,7 +3,8 @@ import { startDeadline } from '../base/deadline.ts';
 import { stringifyLosslessJson } from '../http/json.ts';
 
 /**
- * A response of a handler. A `stream` has status 200 and a chunked body; when its iteration throws, the body is cut.
+ * A handler's response. A `stream` has status 200 and a chunked body. If its iteration throws, the connection is closed
+ * before the body is complete.
  */
 export type Reply =
   | { readonly kind: 'json'; readonly status: number; readonly body: unknown }
@@ -11,7 +12,7 @@ export type Reply =
   | {
       readonly kind: 'stream';
       readonly open: (signal: AbortSignal) => AsyncIterable<Uint8Array>;
-      /** Used when the client's `accept-encoding` names it. */
+      /** A content coding for the body. It is applied only if the request's `accept-encoding` header names it. */
       readonly coding?: ContentCoding;
     };
 
@@ -25,7 +26,7 @@ export function jsonReply(body: unknown): Reply {
   return { kind: 'json', status: 200, body };
 }
 
-/** An error in the form of safekeepers. */
+/** An error response with the same JSON body as a safekeeper's. */
 export function errorReply(status: number, message: string): Reply {
   return { kind: 'json', status, body: { msg: message } };
 }
@@ -34,9 +35,10 @@ export function errorReply(status: number, message: string): Reply {
 export const NOT_FOUND: Reply = { kind: 'text', status: 404, contentType: 'text/plain', text: 'Not Found' };
 
 /**
- * Sends the response. A stream is cut when it fails, when its signal aborts, or when it pauses for `stallTimeoutMs`,
- * also because the client does not read. Cutting closes the connection without the terminating chunk, so that the body
- * cannot look complete. Everything that the stream returned before a failure is sent first. Rejects with the failure.
+ * Sends the response. A stream is cut short if it fails, if the signal aborts, or if it makes no progress for
+ * `stallTimeoutMs`, which includes a client that does not read. The connection is then closed without the terminating
+ * chunk, so that the body cannot look complete, and the promise rejects with the failure. Everything that the stream
+ * returned before a failure is sent first.
  */
 export async function sendReply(
   request: IncomingMessage,
@@ -51,7 +53,7 @@ export async function sendReply(
     case 'text':
       return sendWhole(response, answer.status, answer.contentType, answer.text);
     case 'stream':
-      // Without chunks a cut body would look complete.
+      // HTTP/1.0 has no chunked encoding, so a body that was cut short would look complete.
       if (request.httpVersion !== '1.1') {
         const body = { msg: 'this response is streamed in chunks: use HTTP/1.1' };
         return sendWhole(response, 505, 'application/json', stringifyLosslessJson(body));
@@ -65,7 +67,9 @@ function sendWhole(response: ServerResponse, status: number, contentType: string
   response.end(text);
 }
 
-/** Only when named: `*` means the codings that everybody knows. */
+/**
+ * Returns `coding` only if the request lists it by name. A client that sends `*` may know only the standard codings.
+ */
 function acceptedCoding(request: IncomingMessage, coding: ContentCoding | undefined): ContentCoding | undefined {
   const accepted = (request.headers['accept-encoding'] ?? '').split(',');
   return accepted.some((name) => name.trim().toLowerCase() === coding?.name) ? coding : undefined;
@@ -89,11 +93,12 @@ async function sendStream(
   try {
     const content = open(stall.signal);
     for await (const chunk of coding === undefined ? content : coding.encode(content)) {
-      // One chunk is being sent while the next one is read. After this wait the previous one may be overwritten.
+      // The previous chunk was being sent while this one was read. Wait for that write before requesting another chunk,
+      // because the stream may then reuse the previous chunk's buffer.
       await flushed;
       stall.extend();
       flushed = write(response, chunk, stall.signal);
-      // The next iteration reports a rejection, which may be a while.
+      // The next iteration awaits `flushed` and throws its error. Until then, a rejection must not count as unhandled.
       flushed.catch(() => {});
     }
     await end(response, stall.signal);

@@ -14,9 +14,9 @@ import { errorReply, NOT_FOUND, type Reply, sendReply } from './reply.ts';
 export interface Call {
   readonly params: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
-  /** Has been checked for this route, except for `TenantOfBody`, which the handler checks. */
+  /** The caller's access to this route is already checked. Only with `TenantOfBody` must the handler check it. */
   readonly caller: Caller;
-  /** Reads the whole body, which is bounded; empty without one. Call it only once. */
+  /** Reads the whole body, up to a size limit. Returns '' if the request has no body. Call it only once. */
   readonly readBody: () => Promise<string>;
   /** Aborted when the client disconnects before it has its response. */
   readonly signal: AbortSignal;
@@ -44,7 +44,7 @@ export interface DispatcherOptions {
   readonly log: Logger;
   /** For requests without an `x-request-id`. */
   readonly newRequestId: () => string;
-  /** Longest pause of a streamed response. */
+  /** How long a streamed response may make no progress. */
   readonly stallTimeoutMs: number;
   readonly requestBodyBytesMax: number;
 }
@@ -59,8 +59,8 @@ interface Exchange {
 }
 
 /**
- * Routes requests of permitted callers to handlers and sends the responses. An error of a handler is reported according
- * to its reason.
+ * Routes requests of permitted callers to handlers and sends the responses. If a handler throws a Failure, its reason
+ * determines the HTTP status.
  */
 export function createDispatcher(options: DispatcherOptions): Dispatcher {
   const running = new Set<Promise<void>>();
@@ -97,7 +97,10 @@ function measure(
   });
 }
 
-/** `writableFinished` cannot tell: it is also true for a response that was ended after its connection was cut. */
+/**
+ * Calls `listener` when the response closes, and tells it whether the whole response was sent. `writableFinished`
+ * cannot show that, because it is also true for a response that was ended after its connection broke.
+ */
 function onClose(response: ServerResponse, listener: (isSent: boolean) => void): void {
   let isSent = false;
   response.once('finish', () => (isSent = true));
@@ -136,7 +139,7 @@ async function answerRequest(options: DispatcherOptions, exchange: Exchange, sig
     });
   } catch (error) {
     if (signal.aborted) throw error;
-    // The rest of a refused body is not read.
+    // The rest of the request's body will not be read, so the connection cannot be reused.
     if (!request.complete) response.setHeader('connection', 'close');
     return answerFailure(error);
   }
@@ -178,6 +181,6 @@ const PREFIX_BY_STATUS: Readonly<Record<number, string>> = {
 function answerFailure(error: unknown): Reply {
   const status = (error instanceof Failure ? STATUS_BY_REASON[error.reason] : undefined) ?? 500;
   const message = describeError(error);
-  // Safekeepers quote the message of a 400 once more.
+  // For status 400, safekeepers put an extra pair of quotes around the message.
   return errorReply(status, status === 400 ? JSON.stringify(message) : `${PREFIX_BY_STATUS[status] ?? ''}${message}`);
 }

@@ -26,7 +26,10 @@ import {
 import type { Call } from './request-listener.ts';
 import * as z from 'zod';
 
-/** Ids in the path, under the names of the patterns in routes.ts. Each function throws a Failure `InvalidRequest`. */
+/**
+ * This function and the next two read ids from the request's path, by the parameter names of the patterns in routes.ts.
+ * Each throws a Failure `InvalidRequest` for an invalid id.
+ */
 export function pathTenantId(call: Call): TenantId {
   return parseTenantId(call.params['tenant_id'] ?? '') ?? refuse('tenant_id');
 }
@@ -64,7 +67,7 @@ export interface PullBody extends TenantTimelineId {
   readonly ignoreTombstone: boolean;
 }
 
-/** A configuration that is stored in a control file must be short enough to be read again. */
+/** A membership configuration of limited size. It is stored in a control file, which must stay readable afterwards. */
 const shortMembershipField = membershipField
   .refine(
     ({ members, newMembers }) => isShort(members) && isShort(newMembers ?? []),
@@ -99,7 +102,10 @@ const pullSchema = z.object({
 
 const termBumpSchema = z.object({ term: termField.nullish() });
 
-/** All parsers here throw a Failure `InvalidRequest` that names the field and its form, and ignore unknown fields. */
+/**
+ * Like all body parsers in this file, it ignores unknown fields. For an invalid field it throws a Failure
+ * `InvalidRequest` that names the field and the expected format.
+ */
 export function parseCreateBody(text: string): CreateBody {
   const body = parseBody(createSchema, text);
   return {
@@ -135,7 +141,7 @@ export function parseMembershipBody(text: string): Membership {
   return parseBody(shortMembershipField, text);
 }
 
-/** Body of `POST …/term_bump`. Undefined means one more than the current term. */
+/** Body of `POST …/term_bump`: the requested term. Undefined asks for one more than the current term. */
 export function parseTermBumpBody(text: string): Term | undefined {
   return parseBody(termBumpSchema, text).term ?? undefined;
 }

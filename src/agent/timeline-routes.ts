@@ -35,7 +35,7 @@ export function listTimelines(context: AgentContext): Handler {
     jsonReply(context.timelines.list().map(({ id }) => ({ tenant_id: id.tenantId, timeline_id: id.timelineId })));
 }
 
-/** `POST /v1/tenant/timeline`: returns null, also when the timeline exists. */
+/** `POST /v1/tenant/timeline`: creates a timeline. The response is `null`, even if the timeline already exists. */
 export function createRoute(context: AgentContext): Handler {
   return async (call) => {
     const body = parseCreateBody(await call.readBody());

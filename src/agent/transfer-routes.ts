@@ -11,7 +11,10 @@ import { parsePullBody, pathDestinationId, pathTimeline } from './request-parsin
 import { jsonReply } from './reply.ts';
 import type { Handler } from './request-listener.ts';
 
-/** `GET …/snapshot/N`: the timeline as an archive for safekeeper N. Errors after the first byte cut the body. */
+/**
+ * `GET …/snapshot/N`: the timeline as an archive for safekeeper N. After an error in the stream, the connection is
+ * closed before the body is complete.
+ */
 export function snapshotRoute(context: AgentContext): Handler {
   return async (call) => {
     const id = pathTimeline(call);
@@ -62,7 +65,8 @@ async function* streamSnapshot(
   const { safekeeperId: source, files, transfers, remoteStorage, afterSnapshotList } = context;
   using transfer = transfers.begin('Snapshot', timeline.id, destination.toString());
   const hook = afterSnapshotList === undefined ? {} : { afterList: afterSnapshotList };
-  // When the client disconnects, the iteration ends without an error.
+  // Assume a disconnect until the outcome is known: a disconnect ends this generator without an error, so that only
+  // `finally` runs.
   let failure: unknown = new Failure('ClientGone', 'the client closed the connection');
   try {
     const parties = { source, destination, remoteStorage };

@@ -8,8 +8,9 @@ import { HoleFinder } from './holes.ts';
 export type BlockingFile = Pick<OpenFile, 'readAt' | 'extentAt' | typeof Symbol.asyncDispose>;
 
 /**
- * Opens regular files of one directory with blocking calls, for a thread that only reads: with several threads Node's
- * pool would cost more than the reading itself. Returns undefined when there is no such file.
+ * Opens regular files of one directory with blocking calls. It is meant for a thread that only reads: with several such
+ * threads, going through Node's thread pool would cost more than the reading itself. `open` returns undefined when
+ * there is no such file.
  */
 export function openBlocking(
   directory: string,

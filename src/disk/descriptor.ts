@@ -31,7 +31,8 @@ export function writev(fd: number, buffers: readonly Uint8Array[], position: num
 }
 
 /**
- * Synchronous, because the data was synced before and closing does not wait for the disk. No other call may be under
- * way with the descriptor: the next opened file gets its number.
+ * Closes a descriptor. The call is synchronous, because the data was synced before and closing does not wait for the
+ * disk. No other call on the descriptor may still be running, because the next file that is opened gets the same
+ * number.
  */
 export const close: (fd: number) => void = fs.closeSync;

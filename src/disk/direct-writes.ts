@@ -9,7 +9,7 @@ const DIRECT_BYTES_MIN = 256 * 1024;
 
 const alignedMemory = new WeakSet<ArrayBufferLike>();
 
-/** A buffer of zeros that can be written directly, without a copy. It takes no memory before its first use. */
+/** Allocates a zeroed buffer that is aligned for direct writes (O_DIRECT). It takes no memory before its first use. */
 export function allocateAligned(sizeBytes: number): Buffer {
   // A resizable ArrayBuffer begins at a page boundary; others may not.
   const memory = new ArrayBuffer(sizeBytes, { maxByteLength: sizeBytes });
@@ -18,12 +18,15 @@ export function allocateAligned(sizeBytes: number): Buffer {
 }
 
 /**
- * Writes large aligned pieces of a file past the page cache. That saves a copy, and keeps what others have in the
- * cache; restored segments are not read again soon. Where the system does not support it, the caller writes as usual.
+ * Writes large aligned pieces of a file with O_DIRECT, bypassing the page cache. That saves a copy and evicts no other
+ * data from the cache. Restored segments need no caching, because they are not read again soon. Where the system does
+ * not support direct writes, the caller writes as usual.
  */
 export class DirectWrites implements AsyncDisposable {
   private readonly fd: number;
-  /** Opened for the first piece. Resolves to undefined when direct writes are not supported here. */
+  /**
+   * A second descriptor of the file, opened with O_DIRECT on first use. Resolves to undefined if that is unsupported.
+   */
   private direct: Promise<number | undefined> | undefined;
 
   /** `fd` must stay open until this is disposed. */

@@ -26,7 +26,10 @@ export interface FollowedEntry {
   readonly kind: EntryKind | undefined;
 }
 
-/** The same entries, with links resolved to the kind of their targets. Safekeepers only look at names. */
+/**
+ * Returns the entries, with each symbolic link given the kind of its target. Safekeepers also treat a link like its
+ * target, because they look only at an entry's name.
+ */
 export async function followLinks(
   files: FileSystem,
   directory: string,

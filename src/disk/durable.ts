@@ -18,9 +18,9 @@ export async function writeFileDurably(files: FileSystem, path: string, content:
 }
 
 /**
- * Moves a directory durably to a free path; `synced` is the parent whose entries are synced. When the sync fails the
- * move is undone. Throws a Failure `PathExists` when the target exists (rename alone would replace an empty directory),
- * or `OtherFileSystem`. The caller keeps other writers of both paths away.
+ * Moves a directory durably to a path that does not exist yet. `synced` is the parent directory to sync afterwards. If
+ * that sync fails, the move is undone. Throws a Failure `PathExists` when the target exists (rename alone would replace
+ * an empty directory), or `OtherFileSystem`. The caller must ensure that nobody else writes to either path.
  */
 export async function moveDirectory(files: FileSystem, from: string, to: string, synced: string): Promise<void> {
   if ((await files.status(to)) !== undefined) {
@@ -36,14 +36,15 @@ export async function moveDirectory(files: FileSystem, from: string, to: string,
   try {
     await files.syncDirectory(synced);
   } catch (error) {
-    // The caller reports a failure, so the old state must be back, and durable: temp directories are removed.
+    // The caller will report a failure, so undo the move, and do it durably. If `to` is in a temp directory, anything
+    // left there would be removed.
     await files.rename(to, from);
     await files.syncDirectory(synced);
     throw error;
   }
 }
 
-/** Creates a directory durably unless it exists. Its entries have to be synced on their own. */
+/** Creates a directory durably unless it exists. Entries that are later added to it need a sync of their own. */
 export async function ensureDirectory(files: FileSystem, path: string): Promise<void> {
   try {
     await files.makeDirectory(path);

@@ -33,7 +33,8 @@ export interface OpenFile extends AsyncDisposable {
   /** Fills `buffer` from `position` on. Returns fewer bytes only at the end of the file. */
   readAt(buffer: Uint8Array, position: number): Promise<number>;
   /**
-   * The extent that contains `position`, which must be within the file. Where holes are not known, everything is data.
+   * The extent that contains `position`, which must be within the file. If the system cannot report holes, the whole
+   * file counts as data.
    */
   extentAt(position: number): Promise<Extent>;
   /** Writes all buffers completely, one after another from `position` on. */

@@ -10,8 +10,9 @@ export class HoleFinder {
   private lseek: ((fd: number, offset: number, whence: number) => number | bigint) | undefined;
 
   /**
-   * The extent of the open file `fd` that contains `position`. Where holes are not known, or the call fails, everything
-   * is data, and the next read reports the error. It makes two calls of about a microsecond that only read metadata.
+   * The extent of the open file `fd` that contains `position`. If the system cannot report holes, everything counts as
+   * data. The same holds if lseek fails; the next read then reports the error. Blocking is harmless here: there are at
+   * most two calls of about a microsecond, which only read metadata.
    */
   extentAt(fd: number, position: number): Extent {
     if (process.platform !== 'linux') return { kind: 'Data', end: Infinity };

@@ -18,7 +18,7 @@ const holes = new HoleFinder();
 /** The machine's own file system. */
 export const nodeFileSystem = createFileSystem();
 
-/** The file system for a data directory: new files get the {@link Ownership} that the directory asks for. */
+/** The file system for a data directory: new files get an {@link Ownership} derived from that directory. */
 export async function openDataFileSystem(dataDirectory: string): Promise<FileSystem> {
   return createFileSystem(await readOwnership(dataDirectory));
 }
@@ -48,8 +48,8 @@ function createFileSystem(ownership?: Ownership): FileSystem {
 }
 
 /**
- * The kernel reuses a descriptor's number at once. So closing waits for running calls, and a closed file refuses new
- * ones.
+ * An open file. The kernel reuses the number of a closed descriptor at once, so a late call could reach another file.
+ * Closing therefore waits for running calls, and a closed file refuses new calls.
  */
 class NodeFile implements OpenFile {
   private readonly fd: number;
@@ -134,7 +134,9 @@ class NodeFile implements OpenFile {
   }
 }
 
-/** writev(2) may write less than requested, for example when the disk fills up. */
+/**
+ * Returns what is left to write after `count` bytes. writev(2) may write less than requested, as when the disk fills.
+ */
 function withoutFirstBytes(buffers: readonly Uint8Array[], count: number): Uint8Array[] {
   let skip = count;
   const rest: Uint8Array[] = [];
@@ -148,7 +150,10 @@ function withoutFirstBytes(buffers: readonly Uint8Array[], count: number): Uint8
   return rest;
 }
 
-/** Most paths that are asked for do not exist, and the promise of `lstat` would collect a stack for each. */
+/**
+ * Uses the callback form of `lstat`. Most paths that are looked up do not exist, and the promise form would capture a
+ * stack trace for each of them.
+ */
 function readStatus(path: string): Promise<FileStatus | undefined> {
   return new Promise((resolve, reject) =>
     lstat(path, (error, stats) => {

@@ -17,17 +17,18 @@ export interface Ownership {
 }
 
 /**
- * The ownership that a data directory asks for: its owner and group, and write permission for its group or for others
- * if the directory has it. This way a safekeeper can open files written by root or by another user of its group.
+ * The ownership for new files in a data directory: the directory's owner and group, and write permission for the group
+ * or for others if the directory grants it. This way a safekeeper can open files that were written by root or by
+ * another user of its group.
  */
 export async function readOwnership(directory: string): Promise<Ownership> {
   const { uid, gid, mode } = await stat(directory);
-  // In a sticky directory everybody has their own files.
+  // In a sticky directory, such as /tmp, each user's files are their own. So other users get no write permission.
   const shared = mode & (mode & STICKY ? S_IWGRP : S_IWGRP | S_IWOTH);
   return { uid, gid, fileMode: shared, directoryMode: shared | (mode & SET_GROUP_ID) };
 }
 
-/** Opens a file. Unless it is opened for reading, it gets the ownership as far as this process may change it. */
+/** Opens a file. If `ownership` is given, it is applied to the file as far as this process has permission. */
 export async function openOwned(path: string, flags: number, ownership: Ownership | undefined): Promise<number> {
   if (ownership === undefined) return await descriptor.open(path, flags, 0o644);
   let fd: number;
@@ -55,16 +56,16 @@ export async function ownDirectory(path: string, ownership: Ownership): Promise<
 
 async function give(fd: number, { uid, gid }: Ownership, addedMode: number): Promise<void> {
   const status = descriptor.status(fd);
-  // The file may have another name outside the directory.
+  // Leave a file with several hard links alone: one of the links may be outside the data directory.
   if (status.isFile() && status.nlink !== 1) return;
   // Permissions first: only the owner may change them.
   if ((status.mode & addedMode) !== addedMode) await tried(descriptor.chmod(fd, (status.mode & 0o7777) | addedMode));
   if (status.uid === uid && status.gid === gid) return;
-  // Only root may change the owner. The group may be another one of this user's.
+  // Only root may change the owner. Other users can still change the group, if they are members of the new one.
   if (!(await tried(descriptor.chown(fd, uid, gid)))) await tried(descriptor.chown(fd, status.uid, gid));
 }
 
-/** Read-only file systems and those without owners must not cause a failure. */
+/** Returns whether the change succeeded. It never throws, because a file system may be read-only or have no owners. */
 async function tried(change: Promise<void>): Promise<boolean> {
   return await change.then(
     () => true,

@@ -19,8 +19,8 @@ const FLOCK_LINE = /^[0-9]+: FLOCK +ADVISORY +(?:READ|WRITE) ([0-9]+) ([0-9a-f]+
 /**
  * Claims a data directory as a safekeeper does: takes an flock on `safekeeper.pid` and writes this process's id into
  * it. Until the guard is disposed no safekeeper starts on the directory, and while one runs this call fails. The file
- * is never removed, because a second process could then lock a new one. Throws a Failure `DataDirectoryLocked`,
- * `DataDirectoryMissing`, `PidLockFailed`, `DiskFull` or `DiskFailed`.
+ * is never removed, because a second process could then create and lock a new file of that name. Throws a Failure
+ * `DataDirectoryLocked`, `DataDirectoryMissing`, `PidLockFailed`, `DiskFull` or `DiskFailed`.
  */
 export async function acquirePidLock(dataDirectory: string): Promise<AsyncDisposable> {
   let fd: number;
@@ -113,7 +113,7 @@ async function writePid(fd: number): Promise<void> {
   await descriptor.sync(fd);
 }
 
-/** The kernel releases the lock with the last descriptor, also when the process dies. */
+/** A guard that releases the lock by closing `fd`. The kernel also releases the lock when the process dies. */
 function guardOf(fd: number): AsyncDisposable {
   let isOpen = true;
   return {
@@ -128,7 +128,7 @@ async function explainLock(number: number, dataDirectory: string): Promise<never
   if (number !== koffi.os.errno['EWOULDBLOCK'] && number !== koffi.os.errno['EAGAIN']) {
     throw new Failure('PidLockFailed', `cannot lock ${PID_FILE_NAME} in ${dataDirectory}: errno ${number}`);
   }
-  // Not the id in the file: readers leave that of the last safekeeper there.
+  // The pid in the file may be stale: a process with a read lock does not overwrite the last safekeeper's pid.
   const pid = await findPidLockHolder(dataDirectory);
   const who = pid === undefined ? 'another process' : `process ${pid}`;
   throw new Failure('DataDirectoryLocked', `${dataDirectory} is in use by ${who}: ${PID_FILE_NAME} is already locked`, {

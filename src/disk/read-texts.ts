@@ -31,9 +31,10 @@ export async function readInput(path: string, bytesMax: number, signal: AbortSig
 }
 
 /**
- * Opens a pipe as a socket. A thread that opens a pipe without a writer, or reads an unreachable one, cannot be
- * interrupted and would keep the process running. A socket reads only when there is data, or a writer has gone; before
- * the first writer a read would find the end.
+ * Opens a file, a pipe or standard input as a stream. A pipe is wrapped in a socket, because a thread that waits for a
+ * pipe's writer or for its data cannot be interrupted, and would keep the process running. A socket reads only when
+ * there is data or a writer has closed the pipe. A plain non-blocking read would report the end of the file before the
+ * first writer has come.
  */
 async function openStream(path: string, signal: AbortSignal): Promise<AsyncIterable<Buffer>> {
   if (isStandardInput(path)) return addAbortSignal(signal, process.stdin);
@@ -43,12 +44,12 @@ async function openStream(path: string, signal: AbortSignal): Promise<AsyncItera
     : createReadStream(path, { fd, signal });
 }
 
-/** By path. A pipe has its text only once, but credentials are read again and again. */
+/** The text of each pipe, by path. A pipe can be read only once, but credentials are reloaded again and again. */
 const pipes = new Map<string, Promise<string>>();
 
 /**
- * Reads a text file, a pipe, or all files directly in a directory in the order of their names. Symbolic links are followed, as
- * volumes of Kubernetes require. Throws the system's error, or a Failure `CredentialFileInvalid` beyond
+ * Reads a text file, a pipe, or all files directly in a directory in the order of their names. Symbolic links are
+ * followed, as volumes of Kubernetes require. Throws the system's error, or a Failure `CredentialFileInvalid` beyond
  * `limits.credentialFileBytesMax` or `limits.credentialFilesMax`.
  */
 export async function readTexts(path: string): Promise<readonly string[]> {

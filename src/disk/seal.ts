@@ -3,15 +3,19 @@ import { SEAL_FILE_NAME } from './data-directory.ts';
 import { ensureDirectory } from './durable.ts';
 import type { FileSystem } from './file-system.ts';
 
-// A seal is a timeline's directory that is not empty and has no control file. A safekeeper does not load it. And while the directory
-// exists, the safekeeper refuses to create or pull a replica of that timeline ("exists on disk, but wasn't loaded on startup").
+// A seal is a timeline's directory that is not empty and has no control file. A safekeeper does not load it. And while
+// the directory exists, the safekeeper refuses to create or pull a replica of that timeline ("exists on disk, but
+// wasn't loaded on startup").
 
 export async function isSeal(files: FileSystem, directory: string): Promise<boolean> {
   const entries = await files.list(directory).catch(() => []);
   return entries.length === 1 && entries[0]?.name === SEAL_FILE_NAME;
 }
 
-/** The directory must be absent, empty or a seal. Only the names have to be durable. */
+/**
+ * Seals a timeline's directory, which must be absent, empty or already a seal. The file's content is not synced,
+ * because only the existence of the directory and the file matters.
+ */
 export async function writeSeal(files: FileSystem, directory: string, why: string): Promise<void> {
   await ensureDirectory(files, dirname(directory));
   await ensureDirectory(files, directory);
@@ -22,7 +26,10 @@ export async function writeSeal(files: FileSystem, directory: string, why: strin
   await files.syncDirectory(directory);
 }
 
-/** Removes the seal, if there is one, for what `install` puts there. A failure seals the directory again. */
+/**
+ * Runs `install`, after removing the seal if `directory` is one. If `install` then fails and leaves no directory, the
+ * seal is written again.
+ */
 export async function inPlaceOfSeal<Result>(
   files: FileSystem,
   directory: string,

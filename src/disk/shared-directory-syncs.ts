@@ -7,9 +7,9 @@ interface DirectorySyncs {
 }
 
 /**
- * Merges syncs of one directory: all those requested while one is running are done by a single next one, because a sync
- * covers everything that happened before it began. Timelines of a tenant that are installed at once share their syncs
- * this way.
+ * Wraps a file system so that concurrent syncs of one directory are merged. All requests that arrive during a running
+ * sync share the next one, because a sync covers everything that happened before it began. This saves syncs when
+ * several timelines of a tenant are installed at once.
  */
 export function shareDirectorySyncs(files: FileSystem): FileSystem {
   const syncs = new Map<string, DirectorySyncs>();

@@ -1,6 +1,6 @@
 /**
- * `import … from 'safekeeper-operator'`: the recovery rules, file formats and safekeeper client for your own programs. These
- * exports keep their meaning within a major version. Everything else in the package may change at any time.
+ * `import … from 'safekeeper-operator'`: the recovery rules, file formats and safekeeper client for your own programs.
+ * These exports keep their meaning within a major version. Everything else in the package may change at any time.
  */
 export { Failure } from '../base/failure.ts';
 export {

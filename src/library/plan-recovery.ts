@@ -20,11 +20,11 @@ export interface RecoveryQuestion {
   /** The response of each safekeeper about the timeline, read at about the same time. */
   readonly answers: ReadonlyMap<SafekeeperId, TimelineAnswer>;
   /**
-   * The members of the timeline. Only needed when the replicas have no membership configuration and there are not exactly
-   * three responses.
+   * The members of the timeline. Only needed when the replicas have no membership configuration and there are not
+   * exactly three responses.
    */
   readonly members?: readonly SafekeeperId[];
-  /** Milliseconds since when the safekeepers have given the same responses; by default 0. */
+  /** How long the safekeepers have been giving these same responses, in milliseconds; by default 0. */
   readonly unchangedForMs?: number;
   /** Milliseconds that a replica must have been lost before it is restored: at least 15,000, by default 30,000. */
   readonly gracePeriodMs?: number;
@@ -32,16 +32,19 @@ export interface RecoveryQuestion {
 
 export interface ReplicaJudgement {
   readonly id: SafekeeperId;
-  /** Only `Present` replicas have their own history; docs/internals/recovery.md explains the other states. */
+  /** `Present` means that the replica is there and intact. docs/internals/recovery.md explains the other states. */
   readonly state: ReplicaStateKind;
-  /** Why it is not `Present`, for people; empty when it is. */
+  /** A human-readable reason why the replica is not `Present`; empty when it is. */
   readonly message: string;
 }
 
 export interface RecoveryAdvice {
   /**
-   * `Settled`: every member has the timeline. `Wait`: ask again later. `Restore`: `recipient` may get a copy from `donor`.
-   * `Refill`: a compute has created `recipient` anew and must refill it. `Blocked`: a person must decide.
+   * `Settled`: every member has the timeline.
+   * `Wait`: ask again later.
+   * `Restore`: `recipient` may get a copy from `donor`.
+   * `Refill`: a compute has created `recipient`'s replica again empty, and must send it the missing WAL.
+   * `Blocked`: a person must decide.
    */
   readonly decision: 'Settled' | 'Wait' | 'Restore' | 'Refill' | 'Blocked';
   /**
@@ -60,13 +63,13 @@ const GRACE_PERIOD_MS = 30_000;
 const UNKNOWN_TIMEOUT_MS = 5 * 60_000;
 
 /**
- * Applies the operator's rules to one timeline. A pure function: it reads and changes nothing. Its advice is only valid for
- * the moment of the responses. Before a copy the peers' terms must be raised and everything read again, as the operator
- * and the command `restore` do.
+ * Applies the operator's rules to one timeline. A pure function: it reads and changes nothing. Its advice is only valid
+ * for the moment of the responses. Before a copy the peers' terms must be raised and everything read again, as the
+ * operator and the command `restore` do.
  */
 export function planRecovery(question: RecoveryQuestion): RecoveryAdvice {
   const { answers, members, unchangedForMs = 0, gracePeriodMs = GRACE_PERIOD_MS } = question;
-  // A clock that starts with the responses.
+  // Time 0 is the moment at which the safekeepers first gave these responses.
   const nowMs = unchangedForMs;
   const ids = [...new Set([...answers.keys(), ...(members ?? [])])];
   const observation: Observation = new Map(

@@ -11,15 +11,15 @@ import { WatchedBody } from '../transfer/stream/watched-body.ts';
 export interface SafekeeperOptions {
   /** For example `http://safekeeper-1:7676`. */
   readonly url: string;
-  /** With the scope `safekeeperdata`. */
+  /** A JWT with the scope `safekeeperdata`. */
   readonly token?: string;
   /** The CAs to trust (PEM) instead of the system's. */
   readonly ca?: string;
 }
 
 /**
- * One safekeeper, or an `agent`, over HTTP. Every call has a deadline and throws a Failure: `Unreachable`, `DeadlineExceeded`,
- * `CredentialsInvalid`, `SafekeeperRefused`, `UnexpectedAnswer`.
+ * One safekeeper, or an `agent`, over HTTP. Every call has a deadline and throws a Failure: `Unreachable`,
+ * `DeadlineExceeded`, `CredentialsInvalid`, `SafekeeperRefused`, `UnexpectedAnswer`.
  */
 export class Safekeeper {
   readonly #http: HttpClient;
@@ -38,7 +38,7 @@ export class Safekeeper {
     this.#client = new PeerClient({ http: this.#http, url });
   }
 
-  /** The id that it reports. */
+  /** The id that the safekeeper reports. */
   async id(signal: AbortSignal = never()): Promise<SafekeeperId> {
     return (await this.#client.nodeStatus(signal)).id;
   }
@@ -48,12 +48,18 @@ export class Safekeeper {
     for await (const batch of this.#client.listTimelines(signal)) yield* batch;
   }
 
-  /** Its response about one timeline, `Unreachable` or `Unknown` without one. Throws only the signal's reason. */
+  /**
+   * The safekeeper's response about one timeline. A failed request does not throw, but returns the kind `Unreachable`
+   * or `Unknown`. Throws only the signal's reason.
+   */
   async timeline(id: TenantTimelineId, signal: AbortSignal = never()): Promise<TimelineAnswer> {
     return await this.#client.timelineStatus(id, signal);
   }
 
-  /** A copy of one timeline for safekeeper `recipient`, another one than this. `readSnapshot` checks that it is complete. */
+  /**
+   * Streams a snapshot of one timeline, made for safekeeper `recipient`, which must not be this safekeeper. Use
+   * `readSnapshot` to check that the snapshot is complete.
+   */
   async *snapshot(
     id: TenantTimelineId,
     recipient: SafekeeperId,
@@ -61,7 +67,7 @@ export class Safekeeper {
   ): AsyncGenerator<Uint8Array> {
     const { body } = await this.#client.snapshot(id, recipient, signal);
     using chunks = new WatchedBody(body, { stallTimeoutMs: limits.snapshotStallTimeoutMs }, signal);
-    // The next read overwrites the chunk.
+    // Yield a copy, because the next read overwrites the chunk.
     for await (const chunk of chunks) yield Uint8Array.from(chunk);
   }
 

@@ -22,8 +22,8 @@ export interface Snapshot {
 const UNWATCHED = { expect: () => undefined, addBytes: () => undefined, addSegment: () => undefined };
 
 /**
- * Reads a snapshot to its end, in constant memory. Throws a Failure `InvalidSnapshot` unless it holds one complete timeline,
- * and errors of the source.
+ * Reads a snapshot to its end, in constant memory. Throws a Failure `InvalidSnapshot` unless it holds one complete
+ * timeline, and errors of the source.
  */
 export async function readSnapshot(
   source: AsyncIterable<Uint8Array>,

@@ -18,14 +18,14 @@ export interface PeerStatus extends Peer {
   readonly status: TimelineStatus;
 }
 
-/** Scheme, and no trailing slash. Safekeepers treat any other host as one that is unreachable. */
+/** A host's URL must have a scheme and no trailing slash. Like safekeepers, we treat any other host as unreachable. */
 const HOST_FORM = /^https?:\/\/.*[^/]$/;
 
 export type Connect = (url: string) => PeerClient;
 
 /**
- * Asks all hosts at once. One may be down if another one responds: with fewer than max(hosts − 1, 1) statuses it throws
- * a Failure `NotEnoughAnswers`.
+ * Requests the timeline's status from all hosts at once. Throws a Failure `NotEnoughAnswers` if more than one host
+ * returns no status, or if no host returns one.
  */
 export async function askHosts(
   id: TenantTimelineId,
@@ -67,8 +67,8 @@ interface KnownPeer {
 }
 
 /**
- * Reads which safekeeper responds at an address ("Verified ids" in docs/internals/recovery.md), once for all pulls that
- * begin together.
+ * Reads the id of the safekeeper at an address ("Verified ids" in docs/internals/recovery.md). Pulls that begin at
+ * about the same time share one request.
  */
 export class PeerIds {
   private readonly clock: Pick<Clock, 'monotonicMs'>;

@@ -3,8 +3,8 @@ import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts'
 import type { Generation, Membership } from '../domain/membership.ts';
 
 /**
- * HTTP status of each failure that a safekeeper's API distinguishes, with the safekeeper's messages. Any other reason
- * is a 500 with the failure's message.
+ * The HTTP status of each failure that a safekeeper's API distinguishes. The comments show how a safekeeper formats the
+ * message. Any other reason is a 500 with the failure's message.
  */
 export const TRANSFER_STATUS_BY_REASON = {
   /** `NotFound: <message>`. */

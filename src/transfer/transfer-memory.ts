@@ -15,6 +15,6 @@ export class TransferMemory {
   readonly writeBuffers = new BufferPool(WRITE_BYTES, KEPT_MAX, allocateAligned);
   /** For zeros that are sent or compared. */
   readonly zeros = ZEROS.subarray(0, 1024 * 1024);
-  /** For zeros that become holes: the unused rest of a segment passes as one piece. */
+  /** For zeros that become holes. It is large enough to pass the unused rest of a 16 MiB segment as one piece. */
   readonly holeZeros = ZEROS;
 }

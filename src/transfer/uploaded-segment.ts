@@ -14,7 +14,7 @@ import { invalidSnapshot } from './transfer-failure.ts';
 /**
  * A partial segment in remote storage belongs to one safekeeper, which deletes it after uploading a longer one. So a
  * replica on another safekeeper needs its own object, and its control file must name that one. Only an offloaded
- * timeline depends on the object. A resident one has all of its WAL on disk, and its safekeeper uploads the segment
+ * timeline depends on the object. Any other timeline has all of its WAL on disk, and its safekeeper uploads the segment
  * again when the control file names none.
  */
 
@@ -32,9 +32,9 @@ export interface HandedOver {
 
 /**
  * Adapts the control file of `source` for `destination`: its uploaded partial segment gets the new owner's name.
- * Uploads that are under way or being deleted are left out, because they concern only the source. With `keepsItsOwn`
- * the two are one safekeeper, and the segment stays as it is. Failures: `SnapshotToItself`, and for an offloaded timeline
- * `NoUploadedSegment` or `UploadedSegmentOfOtherSafekeeper`.
+ * Uploads that are under way or being deleted are left out, because they concern only the source. With `keepsItsOwn`,
+ * source and destination are the same safekeeper, and the segment stays as it is. Failures: `SnapshotToItself`, and for
+ * an offloaded timeline `NoUploadedSegment` or `UploadedSegmentOfOtherSafekeeper`.
  */
 export function handOver(
   controlFile: ControlFile,
@@ -69,8 +69,8 @@ export function handOver(
 
 /**
  * Adapts the uploads in a received control file for `recipient`; returns the same object when nothing has to change.
- * Only a partial segment that the recipient can use stays. Throws a Failure `InvalidSnapshot`, or one of remote storage,
- * when an offloaded timeline has none.
+ * The control file keeps a partial segment only if the recipient can use it. If the timeline is offloaded and has no
+ * such segment, throws a Failure `InvalidSnapshot`, or a failure of remote storage.
  */
 export async function takeOver(
   controlFile: ControlFile,
@@ -113,7 +113,7 @@ async function findOwnSegment(
   return uploaded;
 }
 
-/** For a resident timeline, which can do without them. */
+/** Removes all partial segments from a control file. Only for a timeline that is not offloaded, and so needs none. */
 export function withoutUploads(controlFile: ControlFile): ControlFile {
   return withSegments(controlFile, []);
 }

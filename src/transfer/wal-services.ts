@@ -5,7 +5,10 @@ import { limits } from '../base/limits.ts';
 /** Time after which a WAL service that could not be used is tried again. */
 const TRY_AGAIN_MS = 10 * 60_000;
 
-/** Remembers the ports of the donors' WAL services, and which donors have none that can be used. */
+/**
+ * Remembers the port of each donor's WAL service, which streams WAL over the Postgres protocol. It also remembers the
+ * donors whose WAL service could not be used recently.
+ */
 export class WalServices {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly ports = new LRUCache<string, number>({ max: limits.pullHostsMax });
@@ -33,7 +36,7 @@ export class WalServices {
   }
 }
 
-/** What people can do to have the WAL service of a donor used, which sends timelines that its snapshots cannot. */
+/** Tells the user how to make a donor's WAL service usable. That service can send timelines too long for a snapshot. */
 export function walServiceRemedy(host: string): string {
   return host.startsWith('https:')
     ? 'enable TLS for its WAL service (--listen-pg) with --enable-tls-wal-service-api, or give its address with http://'

@@ -63,7 +63,7 @@ async function writePartial<Output>(
     },
   });
   const file = await writer.finish();
-  // The file may end in a hole.
+  // Set the size explicitly, because trailing zeros were skipped and have not extended the file.
   await file.truncate(sizeBytes);
   await file.sync();
   return output;
@@ -93,7 +93,7 @@ export async function openArchiveFile(files: FileSystem, path: string, memory: T
   return { body: generatedBody((signal) => readPieces(files, path, memory, signal)), sizeBytes: there.sizeBytes };
 }
 
-/** Each piece overwrites the one before it. */
+/** Reads a file piece by piece. The buffer is reused, so a piece is valid only until the next one is requested. */
 async function* readPieces(
   files: FileSystem,
   path: string,

@@ -3,14 +3,17 @@ import { describeError, errorCode, Failure } from '../../base/failure.ts';
 import { untilAborted } from '../../base/deadline.ts';
 import type { ArchiveSink } from './pass-archive.ts';
 
-/** Smaller than any segment, larger than an end-of-archive marker with the padding before it. */
+/**
+ * Less than any segment, but more than the end-of-archive marker with the padding before it. So the bytes that are held
+ * back always include the end of the last file.
+ */
 const HELD_BACK_BYTES = 64 * 1024;
 
 /**
- * Writes an archive to a pipe. The reader of a pipe cannot tell success from failure, and an archive cut between two
- * entries looks whole. So the last bytes are held back until everything is checked: without them the last segment is
- * cut, and an archive of a control file alone is empty. Throws a Failure `OutputClosed` or `OutputFailed`, or the
- * signal's reason.
+ * Writes an archive to a pipe. The reader of a pipe cannot tell whether the writer succeeded, and an archive that
+ * breaks off between two entries looks complete. So the last bytes are held back until everything is checked. After a
+ * failure, the reader thus gets a truncated last segment, or nothing at all if the archive has only a control file.
+ * Throws a Failure `OutputClosed` or `OutputFailed`, or the signal's reason.
  */
 export class ArchivePipe implements ArchiveSink {
   private readonly output: Writable;
@@ -21,7 +24,7 @@ export class ArchivePipe implements ArchiveSink {
   constructor(output: Writable, signal: AbortSignal) {
     this.output = output;
     this.signal = signal;
-    // Writes report the error, too.
+    // Ignore the event, because the callback of the failed write gets the same error.
     output.on('error', () => undefined);
   }
 

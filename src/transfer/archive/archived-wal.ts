@@ -20,7 +20,7 @@ export class ArchivedWal implements WalSource {
   private readonly header = Buffer.alloc(LONG_PAGE_HEADER_BYTES);
   private member: SegmentMember | undefined;
   private isStarted = false;
-  /** Bytes of the member that were used, and what was read beyond them. */
+  /** The number of bytes consumed from the current segment. `rest` holds bytes that were read but not yet consumed. */
   private position = 0;
   private rest: Uint8Array = new Uint8Array(0);
 

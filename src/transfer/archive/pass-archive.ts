@@ -11,7 +11,7 @@ import { checkContent, checkIdentity, type SnapshotClaims, type SnapshotContent 
 import { type BodyWatch, type SnapshotBody, WatchedBody } from '../stream/watched-body.ts';
 
 export interface ArchiveSink {
-  /** The bytes may be overwritten once it resolves. */
+  /** The caller may overwrite `bytes` once the promise resolves. */
   write(bytes: Uint8Array): Promise<void>;
 }
 

@@ -38,21 +38,24 @@ export interface UploadedWal {
   /** End of the whole segments. */
   readonly toLsn: Lsn;
   readonly walSegmentSize: number;
-  /** The segment after them. */
+  /** The partial segment that follows the whole segments, if there is one. */
   readonly partial:
     | { readonly name: string; readonly term: Term; readonly flushLsn: Lsn; readonly commitLsn: Lsn }
     | undefined;
 }
 
 export interface RemoteSnapshotOptions {
-  /** The archive begins with the segment of this position, or a later one; undefined for the newest few. */
+  /**
+   * The archive begins with the segment that holds this LSN, or with the nearest possible segment. Undefined selects
+   * the newest `USUAL_SEGMENT_COUNT` whole segments.
+   */
   readonly sinceLsn: Lsn | undefined;
   /** A term in which a safekeeper of the timeline is known to have voted; 0 when none is known. */
   readonly knownTerm: Term;
   readonly wallTimeMs: number;
 }
 
-/** Whole segments that an archive has unless more are asked for. Safekeepers read older ones from remote storage. */
+/** The default number of whole segments in an archive. Safekeepers read older segments from remote storage. */
 const USUAL_SEGMENT_COUNT = 16;
 const PIECE_BYTES = 1024 * 1024;
 
@@ -61,7 +64,7 @@ export interface RemoteSnapshot extends SnapshotSource {
   readonly fromLsn: Lsn;
 }
 
-/** The end of the log, with a record boundary at or before it. */
+/** Where the uploaded WAL ends. `flushLsn` is the end, and `commitLsn` is a record boundary at or before it. */
 interface UploadedEnd {
   readonly commitLsn: Lsn;
   readonly flushLsn: Lsn;
@@ -69,9 +72,9 @@ interface UploadedEnd {
 }
 
 /**
- * Makes a snapshot of what remote storage has. Nobody uploads control files, so it gets a new one: a history of one term,
- * no membership configuration, and a term in which no member can have voted. Failures: `WalMissing`, `TooManySegments`,
- * and those of remote storage.
+ * Makes a snapshot from the WAL in remote storage. Control files are never uploaded, so the snapshot gets a new one.
+ * That file has a term history with one entry, no membership configuration, and a term in which no member can have
+ * voted. Failures: `WalMissing`, `TooManySegments`, and those of remote storage.
  */
 export async function openRemoteSnapshot(
   storage: RemoteStorage,
@@ -103,7 +106,8 @@ export async function openRemoteSnapshot(
   }
   const fromLsn = segmentStart(first, walSegmentSize);
   const horizonLsn = maxLsn(startLsn, fromLsn);
-  // The next leader replaces what follows the end, so that segment has to be uploaded again.
+  // The next compute overwrites everything after the end of the WAL, so the segment in which the WAL ends has to be
+  // uploaded again.
   const backupLsn = minLsn(wal.toLsn, segmentStart(segmentNumber(end.flushLsn, walSegmentSize), walSegmentSize));
   const controlFile: ControlFile = {
     ...id,
@@ -135,7 +139,10 @@ export async function openRemoteSnapshot(
   };
 }
 
-/** Names of partial segments say where they end. Whole ones are committed, so their last whole record is the end. */
+/**
+ * Finds the end of the uploaded WAL. If there is a usable partial segment, its name contains the LSNs. Otherwise the
+ * end is that of the last complete record, which counts as committed because whole segments hold only committed WAL.
+ */
 async function findEnd(
   objects: UploadedObjects,
   wal: UploadedWal,
@@ -192,7 +199,10 @@ function* entriesOf(
   }
 }
 
-/** A timeline may begin in the middle of its first segment, so the newest one is asked first. */
+/**
+ * Reads the Postgres version and the system id from a WAL page header. The newest segment is tried first, because a
+ * timeline may begin in the middle of its first segment, which then has no header at its start.
+ */
 async function findCluster(
   objects: UploadedObjects,
   { fromLsn, toLsn, partial, walSegmentSize }: UploadedWal,
@@ -215,7 +225,10 @@ async function findCluster(
   return undefined;
 }
 
-/** The first record: after the rest of an earlier one, or after zeros if this is the beginning of the timeline. */
+/**
+ * Finds the start of the first record in the first segment. That record follows the remainder of a record from the
+ * previous segment, or follows zeros if the timeline begins in this segment.
+ */
 async function findStart(
   objects: UploadedObjects,
   { fromLsn, walSegmentSize }: UploadedWal,
@@ -241,13 +254,14 @@ async function findStart(
         const { boundaryLsn } = await verifyWal(objects, request, [buffer], bounds, signal);
         return boundaryLsn === undefined ? address : afterHeader(boundaryLsn, walSegmentSize);
       }
-      // Records are aligned, and begin with their length.
+      // Round down to a multiple of 8: records are aligned to 8 bytes and begin with their length, whose first byte may
+      // be zero.
       if (used >= 0) return lsn(fromLsn + BigInt(position + content + used - (used % 8)));
     }
   }
 }
 
-/** The start of a record on a page that begins with it. */
+/** If a record boundary is at the start of a page, returns the LSN after the page header, where the record begins. */
 function afterHeader(boundaryLsn: Lsn, walSegmentSize: number): Lsn {
   if (boundaryLsn % BigInt(WAL_PAGE_BYTES) !== 0n) return boundaryLsn;
   const isSegment = boundaryLsn % BigInt(walSegmentSize) === 0n;
@@ -272,7 +286,7 @@ export class UploadedObjects implements WalSource {
     return new UploadedObjects(this.storage, this.id, this.wal, signal);
   }
 
-  /** Fewer bytes only at the end of a partial segment. */
+  /** Reads part of a segment. Returns fewer than `sizeBytes` only at the end of a partial segment. */
   async read(segment: SegmentNumber, position: number, sizeBytes: number): Promise<Uint8Array> {
     const { toLsn, walSegmentSize, partial } = this.wal;
     const isPartial = segmentStart(segment, walSegmentSize) >= toLsn;

@@ -8,7 +8,7 @@ import { BLOCK_BYTES } from '../stream/tar-header.ts';
 import { type ArchiveReader, explainOtherFormat, type TarMember } from '../stream/tar-reader.ts';
 import { invalidSnapshot } from '../transfer-failure.ts';
 
-/** What macOS adds to a directory and its archive. */
+/** Names of the metadata files that macOS adds to a directory and to an archive of it. */
 const FINDER_FILE = /^\._|^\.DS_Store$/;
 const PIECE_BYTES = 1024 * 1024;
 
@@ -22,11 +22,14 @@ export class SavedArchive implements ArchiveReader, Disposable {
   private content: AsyncIterator<unknown> | undefined;
   private directory: string | undefined;
   private sourceFailure: { readonly error: unknown } | undefined;
-  /** Bytes since the last content: the parser skips any amount of padding and headers. */
+  /**
+   * Bytes received since content was last read. They need a limit, because the parser would skip any amount of padding
+   * and headers.
+   */
   private overheadBytes = 0;
 
   constructor(source: AsyncIterable<Uint8Array>) {
-    // The next read reports the error.
+    // A failure can be ignored here, because the next read from the archive throws it.
     pipeline(this.copies(source), this.parser as unknown as Writable).catch(() => undefined);
   }
 
@@ -74,7 +77,7 @@ export class SavedArchive implements ArchiveReader, Disposable {
     throw this.sourceFailure.error;
   }
 
-  /** The parser keeps chunks, but the source may overwrite them. */
+  /** Yields copies of the source's chunks, because the parser keeps chunks while the source may reuse their buffers. */
   private async *copies(source: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
     let start = Buffer.alloc(0);
     try {

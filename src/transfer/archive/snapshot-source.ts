@@ -25,7 +25,7 @@ import { decodeZeroRuns, ZERO_RUNS } from '../stream/zero-runs.ts';
 export interface SnapshotSource {
   readonly claims: SnapshotClaims;
   readonly body: SnapshotBody;
-  /** Size of the files without tar headers; a little more while WAL is being written. */
+  /** Expected size of the segments, without tar headers. The real size may be larger if WAL is still being written. */
   readonly sizeBytes: number;
   /** Turns an error of the body into one that people understand. */
   readonly explain: (cause: unknown) => unknown;
@@ -33,8 +33,8 @@ export interface SnapshotSource {
 
 /**
  * Requests a snapshot from a safekeeper or an agent. It first reads the donor's id, which must not be the recipient's
- * ("Verified ids" in docs/internals/recovery.md), then has the donor persist its state if the token allows that, and reads
- * the timeline's status. Failures: those of the client, `SnapshotToItself`, `TimelineNotFound`, `StatusUnknown`.
+ * ("Verified ids" in docs/internals/recovery.md), then has the donor persist its state if the token allows that, and
+ * reads the timeline's status. Failures: those of the client, `SnapshotToItself`, `TimelineNotFound`, `StatusUnknown`.
  */
 export async function requestSnapshot(
   client: PeerClient,
@@ -88,8 +88,9 @@ async function readStatus(client: PeerClient, id: TenantTimelineId, signal: Abor
 }
 
 /**
- * Safekeepers end a snapshot without a word when there are too many segments, and when the WAL ends exactly on a segment
- * boundary, because the next segment does not exist yet.
+ * The failure for a snapshot that broke off, with the likely cause. Safekeepers give no reason when they break off in
+ * two cases: there are too many segments, or the WAL ends exactly on a segment boundary, so that the next segment does
+ * not exist yet.
  */
 function explainCut(url: string, status: TimelineStatus, cause: unknown): Failure {
   const { flushLsn, server } = status;
@@ -146,7 +147,7 @@ export async function openDirectorySnapshot(
   };
 }
 
-/** The receiver of the snapshot does the counting. */
+/** A meter that counts nothing, because the code that reads the snapshot already counts its bytes. */
 const SILENT_METER = { expect: () => undefined, addBytes: () => undefined, addSegment: () => undefined };
 
 function snapshotBytes(

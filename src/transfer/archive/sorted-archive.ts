@@ -22,13 +22,14 @@ interface Parked extends TarMember {
 const SEGMENT_NAME = /^([0-9A-F]{24})(\.partial)?$/;
 
 /**
- * Returns files in the order in which they are wanted, because tar packs a directory in any order. A segment that comes
- * too early waits in a temp directory until it has been read, so the whole takes hardly more space than the timeline.
+ * Returns an archive's files in the order in which the caller asks for them, because tar packs a directory in any
+ * order. A segment that comes too early is parked in a temp directory, and removed from there once it has been read. So
+ * unpacking takes hardly more disk space than the timeline itself.
  */
 export class ArchiveSorter implements AsyncDisposable {
   private readonly place: SortingPlace;
   private readonly signal: AbortSignal;
-  /** By name without `.partial`. */
+  /** The segments that wait in the temp directory, by file name without `.partial`. */
   private readonly parked = new Map<string, Parked>();
   private directory: TempDirectory | undefined;
   private replay: { readonly path: string; readonly body: SnapshotBody } | undefined;
@@ -38,7 +39,7 @@ export class ArchiveSorter implements AsyncDisposable {
     this.signal = signal;
   }
 
-  /** For one archive. */
+  /** Wraps `archive` in a reader that reorders its files. A sorter can serve only one archive. */
   sort(archive: ArchiveReader): ArchiveReader {
     return {
       next: (wanted = '') => explainDiskFailures('the archive cannot be unpacked', () => this.next(archive, wanted)),
@@ -67,7 +68,7 @@ export class ArchiveSorter implements AsyncDisposable {
       if (segment === undefined || segment.startsWith(wanted)) return member;
       await this.park(archive, segment, member);
     }
-    // The caller refuses whatever else is left.
+    // If the archive has ended without the wanted file, return any segment that is left, so that the caller refuses it.
     const [segment = ''] = this.parked.has(wanted) ? [wanted] : [...this.parked.keys()].sort();
     const member = this.parked.get(segment);
     if (member === undefined) return undefined;
@@ -82,7 +83,7 @@ export class ArchiveSorter implements AsyncDisposable {
     if (member.sizeBytes > limits.walSegmentSizeMax || this.parked.size >= limits.copySegmentCountMax) {
       throw invalidSnapshot('it holds more or larger segments than a timeline can have');
     }
-    // The next start removes a leftover.
+    // Ignore a failure to remove the directory, because the next start removes it.
     this.directory ??= await createTempDirectory(files, dataDirectory, 'unsorted', () => undefined);
     const path = join(this.directory.path, segment);
     await using file = await files.open(path, 'Create');

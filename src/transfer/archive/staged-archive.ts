@@ -39,8 +39,9 @@ export interface StagedArchive extends AsyncDisposable {
 }
 
 /**
- * Unpacks an archive and checks that it is complete. Only the peers can tell whether it is recent enough. Failures: those
- * of {@link requireAbsent}, `InvalidSnapshot`, those of the body, `DiskFull`, `DiskFailed`, or the signal's reason.
+ * Unpacks an archive and checks that it is complete. Only the peers can tell whether it is recent enough. Failures:
+ * those of {@link requireAbsent}, `InvalidSnapshot`, those of the body, `DiskFull`, `DiskFailed`, or the signal's
+ * reason.
  */
 export async function stageArchive(
   map: TimelineMap,
@@ -79,7 +80,7 @@ async function unpack(
   if (commitLsn !== INVALID_LSN && !isWalSegmentSize(server.walSegmentSize)) {
     throw invalidSnapshot(`${server.walSegmentSize} is not a segment size`);
   }
-  // Syncs the last segments while they are being validated.
+  // With this queue, the last segments are synced in the background while the WAL is checked.
   await using syncs = new SyncQueue();
   const received = await receiveSegments(opened, path, { ...options, files, memory, syncs }, signal);
   const flushLsn = await findWalEndOnDisk(files, path, controlFile, signal);
@@ -95,9 +96,10 @@ function disposedWith(directory: TempDirectory): AsyncDisposable {
 }
 
 /**
- * Writes the control file with the promise's term, configuration and remote storage, and moves the directory to its
- * live place. The peers must have confirmed the promise just before. Failures: those of {@link validateContent} and
- * {@link requireAbsent}, `DiskFull`, `DiskFailed`, or the signal's reason; the data directory is then unchanged.
+ * Installs a staged archive: writes its control file, adapted to the term, configuration and remote storage in
+ * `promise`, and moves the directory to its final place. The caller must have checked `promise` against the peers just
+ * before. Failures: those of {@link validateContent} and {@link requireAbsent}, `DiskFull`, `DiskFailed`, or the
+ * signal's reason; the data directory is then unchanged.
  */
 export async function installStaged(
   map: TimelineMap,
@@ -123,8 +125,8 @@ export async function installStaged(
 }
 
 /**
- * Checks that neither the timeline nor a tombstone is here; a seal may be. Throws a Failure `TimelineExists`, `TimelineNotLoaded` or
- * `TimelineDeleted`.
+ * Checks that the data directory has neither the timeline nor a tombstone for it. A seal is allowed. Throws a Failure
+ * `TimelineExists`, `TimelineNotLoaded` or `TimelineDeleted`.
  */
 async function requireAbsent(map: TimelineMap, id: TenantTimelineId): Promise<void> {
   const lookup = map.find(id);

@@ -34,10 +34,10 @@ export interface DonateOptions extends SnapshotParties {
 
 /**
  * Generates the snapshot archive of a timeline: control file, every segment in order, end-of-archive marker. An
- * offloaded timeline has no segments, and any number of its snapshots may be sent at once. When the archive is not
- * whole or mixes two histories, the iteration throws before the marker, and the server must then break the body.
- * Leaving the iteration early, the signal and the deletion of the timeline release everything. A piece may be
- * overwritten once the next but one is requested.
+ * offloaded timeline has no segments, and any number of its snapshots may be sent at once. If the archive is incomplete
+ * or may mix two histories, the iteration throws before the marker, and the server must then break off the response.
+ * Everything is released when the caller leaves the iteration early, the signal aborts, or the timeline is deleted.
+ * Buffers are reused: piece n may be overwritten once piece n + 2 is requested.
  *
  * Failures: those of {@link startSnapshot} before the first byte; `WalRemovalOnHold` (another snapshot of this timeline
  * is being sent) and `TooManySegments` after the control file, as with safekeepers; `SegmentMissing`, `SegmentDamaged`,
@@ -51,8 +51,9 @@ export async function* donate(
   const context = await startSnapshot(timeline, options, signal);
   const buffers = new ReadBuffers(options.memory.readBuffers);
   yield* writeArchive(entriesOf(context, buffers, options, signal));
-  // The pieces of the last segment were sent two pieces ago. On every other way out its last bytes may still be on
-  // their way to the client, and must not be overwritten with another tenant's.
+  // Return the buffers to the pool only after a complete archive, when the last segment is known to be sent. After an
+  // error or an early exit, their bytes may still be on the way to the client. Another transfer could then overwrite
+  // them with another tenant's WAL.
   buffers.giveBack();
 }
 
@@ -133,9 +134,10 @@ class ReadBuffers {
 }
 
 /**
- * A data directory that was copied twice may have two files for one segment. From commit_lsn on it is `.partial`, in
- * which the end of the WAL was found: the other file may hold WAL that a new leader has replaced. Before that it is the
- * complete file, of which `.partial` is an earlier state.
+ * Opens a segment's file. A data directory that was copied twice may have both a complete and a `.partial` file for one
+ * segment. From the segment of commit_lsn on, `.partial` is preferred: the end of the WAL was found in it, and the
+ * complete file may hold WAL that a later compute has replaced. For earlier segments the complete file is preferred,
+ * because `.partial` is an older state of it.
  */
 async function openSegment(
   files: FileSystem,

@@ -14,7 +14,10 @@ export interface SnapshotParties {
   readonly destination: SafekeeperId;
   /** Remote storage that both safekeepers use; undefined when it is not known here. */
   readonly remoteStorage: RemoteStorage | undefined;
-  /** The destination is the source itself, on another disk, so it may keep its object in remote storage. */
+  /**
+   * Whether the snapshot is for the same safekeeper, on another disk. The control file then keeps naming that
+   * safekeeper's partial segment in remote storage, and the segment is not copied.
+   */
   readonly keepsItsOwn?: boolean;
 }
 
@@ -30,9 +33,10 @@ export interface SnapshotContext {
 }
 
 /**
- * Fixes the state to be sent, under the timeline's lock. If the source has a partial segment in remote storage, it is
- * then copied for the destination. That copy runs without the lock, because it may take long and the fixed state stays
- * valid. Failures: `RemoteStorageNotConfigured`, those of {@link handOver} and of the copy of an offloaded timeline.
+ * Captures the state to be sent, under the timeline's lock. If the source has a partial segment in remote storage, it
+ * is then copied for the destination. That copy runs without the lock, because it may take long and the captured state
+ * stays valid. Failures: `RemoteStorageNotConfigured`, those of {@link handOver} and of the copy of an offloaded
+ * timeline.
  */
 export async function startSnapshot(
   timeline: Timeline,
@@ -80,8 +84,9 @@ async function takeState(
 }
 
 /**
- * Throws a Failure `TooManySegments` when no recipient would take that many. Safekeepers stop at a thousand, but the
- * timelines of a safekeeper that does not start any more can only be sent from here, and any safekeeper receives them.
+ * Throws a Failure `TooManySegments` for more segments than `limits.copySegmentCountMax`. Safekeepers send at most a
+ * thousand, but receive any number. Our limit is higher, because only this code can send the timelines of a safekeeper
+ * that no longer starts.
  */
 export function requireBoundedSegments(segments: SegmentRange | undefined): void {
   const count = segments === undefined ? 0n : segmentCount(segments);
@@ -95,8 +100,9 @@ export function requireBoundedSegments(segments: SegmentRange | undefined): void
 
 /**
  * Throws a Failure `TermChanged` when the terms have changed since the start, because the snapshot could then mix WAL
- * of two histories. WAL that was only appended does no harm. Throws `TimelineUnevicted` when an offloaded timeline was
- * brought back meanwhile: its WAL may continue beyond the end that the sent control file names.
+ * of two histories. WAL that was only appended does no harm. Throws `TimelineUnevicted` when a timeline that was
+ * offloaded at the start is now on the disk again: its WAL may continue beyond the end that the sent control file
+ * names.
  */
 export function finishSnapshot(context: SnapshotContext): void {
   const { timeline } = context;

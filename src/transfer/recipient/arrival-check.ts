@@ -10,15 +10,15 @@ import { CLUSTER_SEGMENT_BYTES } from '../../safekeeper/wal/wal-walk.ts';
 const CHUNK_BYTES = 128 * 1024;
 
 /**
- * Checks records while they arrive, so that sound WAL is never read back. At the first doubt it stops, and leaves the
- * rest to a check of the files.
+ * Checks WAL records while they arrive, so that valid WAL need not be read back from the disk. It stops at the first
+ * invalid or unusual record. The caller then checks the `unchecked` range in the files.
  */
 export class ArrivalCheck implements Disposable {
   private readonly buffer: LentBuffer;
   private readonly audit: WalAudit;
   private rest: RecordRange;
   private scanner: WalScanner | undefined;
-  /** Position of the buffer's first byte. */
+  /** The LSN of the buffer's first byte. */
   private address: Lsn;
   private filled = 0;
   private scanFrom: Lsn;
@@ -64,7 +64,8 @@ export class ArrivalCheck implements Disposable {
     const result = scanner.scan({ bytes: this.buffer.bytes, address: this.address, from, to: CHUNK_BYTES });
     if (result === 'Invalid' || audit.oddityCount > 0) return undefined;
     if (result === 'Switched') {
-      // With files of another size only their headers show how far a switch record jumps.
+      // A switch record skips the rest of the cluster's segment. If the files have another size than that segment, only
+      // their headers show where the WAL continues. Leave that case to the check of the files.
       if (rest.server.walSegmentSize !== CLUSTER_SEGMENT_BYTES) return undefined;
       this.scanFrom = segmentEnd(scanner.endLsn - 1n, CLUSTER_SEGMENT_BYTES);
       this.rest = { ...rest, startLsn: this.scanFrom, insideRecord: false };

@@ -9,9 +9,10 @@ export interface IdentifiedPeer extends PeerStatus {
 }
 
 /**
- * Reads each peer's safekeeper id, all at once. It leaves out peers that do not report one, the recipient itself (a
- * snapshot from oneself can empty the object that it copies), and different hosts with the same id: see "Verified ids"
- * in docs/internals/recovery.md. The same host given twice is one peer.
+ * Reads the safekeeper ids of all peers at once ("Verified ids" in docs/internals/recovery.md). It leaves out peers
+ * that report no id, and different hosts that report the same id. The same host given twice is no conflict. It also
+ * leaves out the recipient itself: a snapshot from oneself copies the partial segment in remote storage onto itself,
+ * which can empty it.
  */
 export async function identifyPeers(
   peers: readonly PeerStatus[],
@@ -34,8 +35,9 @@ export async function identifyPeers(
 }
 
 /**
- * Chooses the most advanced peer; the lowest id among equals. Throws a Failure `NoDonor` when there is no peer, or when
- * a host that was left out has a more advanced log: it may be the only one with the last commits.
+ * Chooses the peer with the most advanced WAL, and among equals the one with the lowest id. Throws a Failure `NoDonor`
+ * if `peers` is empty, or if a host that is only in `statuses` is further ahead. That host may be the only one with the
+ * last commits.
  */
 export function chooseDonor(peers: readonly IdentifiedPeer[], statuses: readonly PeerStatus[]): IdentifiedPeer {
   const candidates = peers.map((peer) => {

@@ -36,21 +36,25 @@ export interface Completion extends Omit<PatchRequest, 'controlFile'> {
 }
 
 /**
- * Committed WAL that was copied before the fence, so that little is left to copy while commits may pause ("The confirmed
- * prefix" in docs/internals/recovery.md). It has no control file, and is never a replica by itself. Disposing it removes it.
+ * Committed WAL that was copied before the fence, so that little is left to copy while commits may pause ("The
+ * confirmed prefix" in docs/internals/recovery.md). It has no control file, and is never a replica by itself. Disposing
+ * it removes it.
  */
 export interface CommittedPrefix extends AsyncDisposable {
-  /** On the disk; 0 once it is used or removed. */
+  /** The prefix's size on the disk; 0 once the prefix is used or removed. */
   readonly sizeBytes: number;
   /**
-   * Moves the files to the empty `directory`, and adds the rest of the donor's log, with every record checked. Undefined
-   * when that log does not continue the prefix, which is then removed. Fails like {@link receiveVerified}. If the donor
-   * fails, the prefix stays for another attempt.
+   * Moves the files to the empty `directory`, and adds the rest of the donor's log, with every record checked.
+   * Undefined when that log does not continue the prefix, which is then removed. Fails like {@link receiveVerified}. If
+   * the donor fails, the prefix stays for another attempt.
    */
   complete(completion: Completion, signal: AbortSignal): Promise<ReceivedSnapshot | undefined>;
 }
 
-/** Undefined unless the donor's WAL service can be used: a snapshot cannot be continued. Fails like {@link receiveVerified}. */
+/**
+ * Copies the peer's committed WAL into a temp directory. Returns undefined if the peer's WAL service cannot be used; a
+ * snapshot is no alternative, because it cannot be continued later. Fails like {@link receiveVerified}.
+ */
 export async function copyCommitted(
   map: TimelineMap,
   peer: WalPeer,
@@ -60,7 +64,8 @@ export async function copyCommitted(
 ): Promise<CommittedPrefix | undefined> {
   const { files, memory, walServices: services, clock } = map;
   if (!services.isUsable(peer.host)) return undefined;
-  // The first segment is that of the control file, which may be minutes old.
+  // The donor's stored control file determines the first segment of the copy. It may be minutes old, so have the donor
+  // write it now.
   await peer.client.checkpoint(id, signal);
   const answer = await peer.client.timelineStatus(id, signal);
   if (answer.kind !== 'Status') return undefined;
@@ -95,7 +100,7 @@ class PrefixFiles implements CommittedPrefix {
   private readonly temp: TempDirectory;
   private readonly id: TenantTimelineId;
   private readonly segments: SegmentRange;
-  /** It ends at a record boundary. */
+  /** The prefix's term history, and the end of its WAL, which is a record boundary. */
   private readonly log: WrittenLog;
 
   constructor(temp: TempDirectory, controlFile: ControlFile, segments: SegmentRange, flushLsn: Lsn) {
@@ -146,14 +151,20 @@ class PrefixFiles implements CommittedPrefix {
     return this.segments.first <= segment && segment <= this.segments.last;
   }
 
-  /** "The donor's own WAL" in docs/internals/recovery.md: its term and history must be those of the last look. */
+  /**
+   * Reads the donor's control file and WAL end. Throws if its term or term history differs from the `status` that was
+   * read earlier ("The donor's own WAL" in docs/internals/recovery.md).
+   */
   private async readDonor({ client, status }: PeerStatus, signal: AbortSignal) {
     const view = await client.walServiceView(this.id, signal);
     if (view !== undefined && isSameHistory(view.controlFile, status)) return view;
     throw new Failure('SnapshotBroken', 'the term of the donor changed during the copy');
   }
 
-  /** Leaves exactly the files of `segments`, for WAL that ends at `endLsn`. New ones are empty. */
+  /**
+   * Removes, renames and creates files until the directory has exactly those of `segments`, named for WAL that ends at
+   * `endLsn`. New files hold only zeros.
+   */
   private async reshape(segments: SegmentRange, endLsn: Lsn, request: PatchRequest): Promise<void> {
     const { map, directory, controlFile } = request;
     const size = controlFile.server.walSegmentSize;

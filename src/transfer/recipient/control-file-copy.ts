@@ -7,9 +7,10 @@ import { smallFile, writeArchive } from '../stream/tar-writer.ts';
 import { generatedBody, type SnapshotBody } from '../stream/watched-body.ts';
 
 /**
- * The archive of a timeline without WAL of its own: everything is in remote storage and with the pageservers, and ends on
- * a segment boundary. A safekeeper's snapshot of it breaks, because the next segment does not exist yet. Undefined for
- * all other timelines, and when the donor does not say. Throws only the signal's reason.
+ * Builds an archive that has only the donor's control file, for a timeline whose WAL ends on a segment boundary and is
+ * all in remote storage and on the pageservers. A safekeeper's snapshot of such a timeline breaks off, because the next
+ * segment does not exist yet. Returns undefined for all other timelines, and when the donor does not report its control
+ * file. Throws only the signal's reason.
  */
 export async function openControlFileCopy(
   id: TenantTimelineId,
@@ -28,7 +29,10 @@ export async function openControlFileCopy(
   }
 }
 
-/** Agents, which have no port for WAL, send a whole snapshot also then. */
+/**
+ * Whether remote storage and the pageservers have all of the donor's WAL, which ends at `endLsn`. Always false for an
+ * agent (it has no `port`), because an agent's snapshot works in this case too.
+ */
 function isAllElsewhere({ port, controlFile, flushLsn }: WalServiceView, endLsn: Lsn): boolean {
   const { commitLsn, backupLsn, remoteConsistentLsn, eviction } = controlFile;
   const isIdle = flushLsn === endLsn && commitLsn === endLsn && eviction.kind === 'Present';

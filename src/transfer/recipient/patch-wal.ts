@@ -22,7 +22,10 @@ export interface PatchRequest extends SharedWalRequest {
   readonly witnesses: readonly WalPeer[];
 }
 
-/** Each patch of a copy is a segment longer than the one before, because wide damage should take few requests. */
+/**
+ * The most extra segments that one patch fetches. Each patch of a copy fetches one segment more than the previous
+ * patch, so that widespread damage takes few requests.
+ */
 const PATCH_SEGMENTS_MAX = 16;
 
 /**
@@ -47,7 +50,9 @@ class PatchedCopy {
     this.signal = signal;
   }
 
-  /** Returns the range after its first segment. */
+  /**
+   * Checks the first segment of `range`, and patches it if needed. Returns the part of `range` that is left to check.
+   */
   async completeSegment(range: RecordRange): Promise<RecordRange> {
     let checked = await this.check(range);
     while (checked.fault !== undefined) {
@@ -64,7 +69,10 @@ class PatchedCopy {
     return checked.rest;
   }
 
-  /** Returns the state after the first patch that helps, or why none did. */
+  /**
+   * Tries each peer's WAL in place of the damaged WAL. Returns the result of the new check as soon as one peer's WAL
+   * helps. If none helps, returns the problem with each peer.
+   */
   private async patch(range: RecordRange, fault: WalFault): Promise<CheckedSegment | string[]> {
     const { map, donor, witnesses, controlFile } = this.request;
     const { walSegmentSize } = range.server;
@@ -74,7 +82,7 @@ class PatchedCopy {
       : segmentEnd(fault.lsn + BigInt(moreBytes), walSegmentSize);
     const wanted = { from: fault.fromLsn, until: minLsn(until, range.endLsn) };
     const problems: string[] = [];
-    // The donor, too: the damage may have come with an earlier patch, or on the way.
+    // Try the donor as well: its own WAL may be intact if the damage came from an earlier patch or from the transfer.
     for (const peer of [...witnesses, donor]) {
       try {
         await this.replace(peer, wanted);
@@ -101,7 +109,10 @@ class PatchedCopy {
     return checkSegment(openInDirectory(map.files, directory), range, [this.buffer], this.signal);
   }
 
-  /** The copy changes only after the fetched WAL has proved to be of its history. */
+  /**
+   * Replaces a range of the copy's WAL with the peer's. The WAL goes to a temp file first, so that the copy changes
+   * only after the fetched WAL has proved to be of the same history.
+   */
   private async replace(peer: WalPeer, wanted: WalRange): Promise<void> {
     const { map, controlFile } = this.request;
     await using temp = await map.createTempDirectory(controlFile);
@@ -140,7 +151,10 @@ async function openSegment(at: WalRange['from'], { map, directory, controlFile }
   );
 }
 
-/** A strict order, so patching ends. */
+/**
+ * Whether a patch has helped: the fault is now harmless, or at a later LSN. This is a strict order, so patching cannot
+ * loop forever.
+ */
 function isProgress(before: WalFault, after: WalFault): boolean {
   if (before.isReadable !== after.isReadable) return after.isReadable;
   return after.fromLsn === before.fromLsn ? after.lsn > before.lsn : after.fromLsn > before.fromLsn;

@@ -41,11 +41,11 @@ export interface CopyOptions {
   readonly stallTimeoutMs: number;
   /** When set, every record is checked, and damaged ones are taken from these peers. */
   readonly witnesses?: readonly WalPeer[];
-  /** WAL that is here already. */
+  /** Committed WAL that was copied earlier, so that only the rest has to be fetched. */
   readonly prefix?: CommittedPrefix | undefined;
   /** Wraps the installation of the complete copy, to move an existing replica out of its way. */
   readonly replacing?: ((install: () => Promise<unknown>) => Promise<unknown>) | undefined;
-  /** For the bytes that donors send; copies may share it. */
+  /** Limits the rate at which bytes are received from donors. Several copies may share one limit. */
   readonly rate?: RateLimit | undefined;
 }
 
@@ -134,7 +134,7 @@ export async function pullFrom(
   await using temp = await map.createTempDirectory(id);
   const { stallTimeoutMs, rate, witnesses, replacing } = options;
   const walCopy = { services: map.walServices, zeros: memory.holeZeros, rate, clock: map.clock };
-  // Syncs the last segments while they are being validated.
+  // With this queue, the last segments are synced in the background while the copy is validated.
   await using syncs = new SyncQueue();
   const receiving = {
     map,
@@ -189,7 +189,10 @@ async function openSnapshot(
   return isCoded ? decodeZeroRuns(sent, memory.holeZeros) : sent;
 }
 
-/** Throws a Failure `TooManySegments` for a safekeeper's timeline that is too long for a snapshot. Agents send it. */
+/**
+ * Throws a Failure `TooManySegments` if the timeline has more segments than a safekeeper sends in a snapshot. A donor
+ * that is an agent passes, because agents have a much higher limit.
+ */
 async function requireSendable(
   { client, host, status }: PeerStatus,
   id: TenantTimelineId,
@@ -208,8 +211,9 @@ async function requireSendable(
 }
 
 /**
- * A safekeeper completes a snapshot before it deletes the timeline. The copy would bring the timeline back, so the caller
- * has to decide anew: the donor may also have been excluded, and then the copy is still wanted.
+ * Throws if the donor has deleted the timeline during the copy. A safekeeper finishes a running snapshot before it
+ * deletes, so the copy looks fine, but installing it would bring a deleted timeline back. The caller has to decide
+ * again, because the copy is still wanted if the donor was only excluded.
  */
 async function requireUndeleted(
   { client, host }: PeerStatus,
@@ -222,7 +226,10 @@ async function requireUndeleted(
   throw new Failure('SnapshotBroken', `${host} has deleted the timeline during the copy`);
 }
 
-/** Written in place: nothing reads the directory before it is moved. */
+/**
+ * Writes the control file without a temporary name. That is safe, because nothing reads the directory until it is
+ * moved.
+ */
 async function addControlFile(
   files: FileSystem,
   directory: string,
@@ -250,7 +257,7 @@ function requireMember(map: TimelineMap, membership: Membership | undefined): vo
   );
 }
 
-/** An existing timeline only takes over a newer configuration. */
+/** Whether this safekeeper already has the timeline. If so, the timeline adopts `membership` if that is newer. */
 async function alreadyExists(
   map: TimelineMap,
   id: TenantTimelineId,
@@ -276,14 +283,17 @@ function refuseEarly(map: TimelineMap, id: TenantTimelineId, rule: TombstoneRule
   if (hasDirectory) throw timelineNotLoaded(id);
 }
 
-/** Leaves out the control file: a few hundred bytes whose number is known only on arrival. */
+/**
+ * The size of the segments to copy. The control file's few hundred bytes are left out, because its size is not known
+ * yet.
+ */
 function expectedBytes(status: TimelineStatus): number {
   const { walSegmentSize } = status.server;
   const range = snapshotSegmentRange({ ...status, walSegmentSize });
   return range === undefined ? 0 : Number(segmentCount(range)) * walSegmentSize;
 }
 
-/** Another installation finished first during the download; it may still fail. */
+/** The failure for a pull while another request is creating or installing the timeline. That request may still fail. */
 function creationConflict(): Failure {
   return new Failure('CreationConflict', 'Creation in progress');
 }

@@ -8,7 +8,10 @@ import { type PatchRequest, patchWal } from './patch-wal.ts';
 import { openArchive, type ReceivedSnapshot, type ReceiveOptions, receiveSegments } from './receive.ts';
 import { checkIdentity, type SnapshotClaims } from './validate.ts';
 
-/** Like `receive`, and all records up to the claimed end are valid afterwards. Also fails like {@link patchWal}. */
+/**
+ * Like `receive`, but also checks all records up to the end that the donor claims, and replaces damaged ones. Fails
+ * like `receive` and {@link patchWal}.
+ */
 export async function receiveVerified(
   body: SnapshotBody,
   claims: SnapshotClaims,
@@ -26,7 +29,7 @@ export async function receiveVerified(
   using check = new ArrivalCheck(range, segmentStart(first, walSegmentSize), memory.readBuffers.take());
   const received = await receiveSegments(opened, directory, { ...options, onWal: (piece) => check.add(piece) }, signal);
   const last = received.segments?.last;
-  // `validate` refuses a copy that lacks segments.
+  // If segments are missing, patching is pointless: `validate` will refuse the copy.
   if (last === undefined || segmentEnd(segmentStart(last, walSegmentSize), walSegmentSize) < range.endLsn)
     return received;
   await patchWal(check.unchecked, { ...options, controlFile }, signal);

@@ -17,7 +17,7 @@ export interface ReceiveOptions extends BodyWatch {
   readonly meter: TransferMeter;
   /** Gets the bytes of all segments in order. */
   readonly onWal?: ((piece: Uint8Array) => void) | undefined;
-  /** Waited for between two pieces, so that the wait does not count as silence of the donor. */
+  /** The rate limit. It is awaited between two pieces, so that the wait does not count towards the stall timeout. */
   readonly rate?: RateLimit | undefined;
 }
 
@@ -35,7 +35,7 @@ export interface OpenedArchive extends ArchivedControlFile, Disposable {
 }
 
 /**
- * Writes a snapshot's segments into an empty directory; their names are not durable yet. The archive must hold the
+ * Writes a snapshot's segments into an empty directory; the directory is not synced yet. The archive must hold the
  * control file, then consecutive segments of full size from the first that the control file needs, and nothing else;
  * the body must end cleanly. Whether the segments reach far enough is checked later. Failures: `InvalidSnapshot` for
  * wrong content, `SnapshotBroken` for a broken body, `DonorStalled`, the signal's reason, or errors of the file system.

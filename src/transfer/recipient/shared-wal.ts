@@ -19,15 +19,16 @@ export type WalPeer = Pick<PeerStatus, 'host' | 'client'>;
 
 export interface SharedWalRequest {
   readonly map: TimelineMap;
-  /** Of the copy that needs the WAL. */
+  /** The control file of the copy that needs the WAL. */
   readonly controlFile: ControlFile;
   readonly stallTimeoutMs: number;
   readonly rate?: RateLimit | undefined;
 }
 
 /**
- * Writes a peer's WAL to a new file, as far as its term history agrees with that of the copy both before and after
- * reading. Returns that range. Throws a Failure when there is none or the peer fails, or errors of the file system.
+ * Fetches the `wanted` range of WAL from a peer into a new file at `path`. The range is cut off where the peer's term
+ * history stops agreeing with the copy's, which is checked both before and after reading. Returns the range that is
+ * left. Throws a Failure if nothing is left or the peer fails, or an error of the file system.
  */
 export async function fetchSharedWal(
   peer: WalPeer,
@@ -82,7 +83,8 @@ async function fromWalService(
     rate?.count(piece.length);
     await rate?.wait(signal);
   }
-  // "The donor's own WAL" in docs/internals/recovery.md.
+  // Another safekeeper may have taken over the address of the WAL service, so compare with the digest from the peer's
+  // HTTP API ("The donor's own WAL" in docs/internals/recovery.md).
   const digest = await peer.client.walDigest(timeline, range, limits.walReadTimeoutMs, signal);
   if (digest.kind !== 'Read' || digest.sha256 !== hash.digest('hex'))
     throw unavailable('its WAL service sends different WAL');

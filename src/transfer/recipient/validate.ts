@@ -44,8 +44,8 @@ export interface SnapshotContent {
 
 export interface ValidatedTimeline {
   /**
-   * The control file to write: the donor's, with the term floor, the requested configuration and the recipient's own
-   * uploads.
+   * The control file to write. It is the donor's, but its term is at least `termFloor`, it has the requested
+   * configuration if that is newer, and it names only partial segments that belong to the recipient.
    */
   readonly controlFile: ControlFile;
   readonly controlFileBytes: Uint8Array;
@@ -131,7 +131,8 @@ function checkPosition(controlFile: ControlFile, flushLsn: Lsn, promise: Snapsho
 
 /**
  * Checks that the segments, which are known to be consecutive from the right start, reach `requiredLsn` and end with
- * the WAL. The end of the WAL alone does not show missing segments: it is commit_lsn then.
+ * the WAL. `flushLsn` alone does not reveal missing segments, because the search for the end of the WAL then returns
+ * commit_lsn.
  */
 function checkSegments({ controlFile, segments }: SnapshotContent, flushLsn: Lsn, requiredLsn: Lsn): void {
   if (controlFile.eviction.kind === 'Offloaded') return;
@@ -153,7 +154,10 @@ function checkSegments({ controlFile, segments }: SnapshotContent, flushLsn: Lsn
   }
 }
 
-/** Returns the same object when nothing has to change. */
+/**
+ * Raises the term to `termFloor`, and adopts the requested configuration if it is newer. Returns the same object when
+ * nothing has to change.
+ */
 function restoreVotes(controlFile: ControlFile, promise: SnapshotPromise): ControlFile {
   const { membership, termFloor } = promise;
   const isNewer = membership !== undefined && membership.generation > controlFile.membership.generation;

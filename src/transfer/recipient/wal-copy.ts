@@ -34,15 +34,18 @@ export interface WalCopyOptions {
   readonly zeros: Uint8Array;
   readonly rate: RateLimit | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Only the committed WAL is wanted, not the votes: a new leader that continues it does no harm. */
+  /**
+   * Whether the copy is a committed prefix, of which only the WAL is used and not the term. A compute may then be
+   * elected during the copy, as long as its history continues that WAL.
+   */
   readonly isPrefix?: boolean;
 }
 
 /**
- * The archive that the donor's snapshot would be, made here from its WAL service. This takes a safekeeper a fraction of
- * the CPU time, and it sends nothing but WAL. Undefined when a snapshot is the only way, or the better one: agents have no
- * WAL service, it may be out of reach, and the snapshot of an offloaded timeline needs no WAL. Throws only the signal's
- * reason.
+ * Builds the same archive as the donor's snapshot, but from WAL that the donor's WAL service (its Postgres port)
+ * streams. That costs a safekeeper a fraction of the CPU time, and only WAL is transferred. Returns undefined when a
+ * snapshot is the only or the better way: agents have no WAL service, the service may be unreachable, and the snapshot
+ * of an offloaded timeline needs no WAL. Throws only the signal's reason.
  */
 export async function openWalCopy(
   id: TenantTimelineId,
@@ -60,7 +63,7 @@ export async function openWalCopy(
     const source = await openSource(id, donor, first, port, options, deadline.signal);
     if (source === undefined) return undefined;
     return generatedBody((stopped) => {
-      // Also when nobody ever reads the body.
+      // Close the connection when the body is destroyed, even if nobody has started to read the body.
       stopped.addEventListener('abort', () => source.reader.destroy(stopped.reason as Error), { once: true });
       return archive(source, options, stopped);
     });
@@ -71,7 +74,7 @@ export async function openWalCopy(
   }
 }
 
-/** Undefined when there is nothing to stream, or too much. */
+/** The first segment to stream. Undefined when there are no segments, or more than a copy may have. */
 function firstSegment(status: TimelineStatus): SegmentRange['first'] | undefined {
   const range = snapshotSegmentRange({ ...status, walSegmentSize: status.server.walSegmentSize });
   return range === undefined || segmentCount(range) > limits.copySegmentCountMax ? undefined : range.first;
@@ -84,10 +87,11 @@ async function findPort(
   signal: AbortSignal,
 ): Promise<number | undefined> {
   const known = services.portOf(host);
-  // A connected compute keeps the WAL on the disk.
+  // A timeline is not offloaded while a compute is connected to it.
   const mayBeOffloaded = status.walreceivers.length === 0;
   const view = known === undefined || mayBeOffloaded ? await client.walServiceView(id, signal) : undefined;
-  // The safekeeper would download the WAL to stream it, and thousands of timelines may fill its disk.
+  // Do not stream an offloaded timeline. The safekeeper would first download its WAL, and doing that for thousands of
+  // timelines may fill its disk.
   if (view?.controlFile.eviction.kind === 'Offloaded') return undefined;
   const port = known ?? view?.port;
   if (port === undefined) services.giveUp(host);
@@ -105,8 +109,9 @@ interface Source {
   readonly segments: SegmentRange;
   readonly endLsn: Lsn;
   /**
-   * The donor's HTTP API lists our connection, so that the WAL comes from this donor, whoever is at the address.
-   * Otherwise, or when a short stream was over before that, the donor's digest of the WAL has to show it.
+   * Whether the donor's HTTP API lists our connection among its readers. That proves that the WAL comes from this
+   * donor, and not from another safekeeper at its address. If it is not listed, for example because a short stream had
+   * already ended, the WAL is compared with the donor's digest instead.
    */
   readonly isListed: boolean;
 }
@@ -120,7 +125,8 @@ async function openSource(
   signal: AbortSignal,
 ): Promise<Source | undefined> {
   const { client, status } = donor;
-  // A stream with a term ends with an error in the donor's log while no compute was elected in that term.
+  // Pass a term only if uncommitted WAL is needed. If no compute has been elected in that term, a stream with the term
+  // ends with an error in the donor's log.
   const isCommitted = status.commitLsn >= status.flushLsn;
   const from = segmentStart(first, status.server.walSegmentSize);
   const term = isCommitted ? undefined : status.term;
@@ -132,7 +138,8 @@ async function openSource(
       const { controlFile, flushLsn } = view;
       const endLsn = isCommitted ? maxLsn(status.flushLsn, controlFile.commitLsn) : flushLsn;
       const segments = ownSegments(controlFile, endLsn);
-      // The donor has sent megabytes by now. A leader elected meanwhile may have replaced them, unless they are committed.
+      // The donor has already sent megabytes of WAL. Unless that WAL is committed, a compute that was elected meanwhile
+      // may have replaced it.
       const isOneHistory = isCommitted || isSameHistory(status, controlFile);
       if (segments?.first === first && isOneHistory) {
         return { id, donor, reader, stream, controlFile, segments, endLsn, isListed: isReadBy(view, reader) };
@@ -160,8 +167,9 @@ function isReadBy({ readers }: WalServiceView, { localAddress }: ByteConnection)
 }
 
 /**
- * Fails before the end-of-archive marker unless everything is the donor's WAL of one history. After any failure but a new
- * leader, also an unreachable connection, the next copies from this donor are snapshots.
+ * Generates the archive. It throws before the end-of-archive marker unless all WAL is the donor's and of one history.
+ * After a failure or an early end, such as a stalled connection, copies from this donor use snapshots for a while. The
+ * exception is a failure after the donor's term or term history has changed, which is not the WAL service's fault.
  */
 async function* archive(source: Source, options: WalCopyOptions, stopped: AbortSignal) {
   let isAtFault = true;
@@ -221,7 +229,10 @@ async function* entriesOf(
   }
 }
 
-/** A new leader's history replaces the old one as soon as WAL may be replaced. */
+/**
+ * Throws if the donor's WAL may have been replaced during the copy. Comparing the term and the term history is enough,
+ * because they change as soon as a newly elected compute may replace WAL.
+ */
 async function requireSameHistory(
   { id, donor, controlFile, endLsn }: Source,
   isPrefix: boolean,
@@ -246,7 +257,10 @@ export function isSameHistory(one: Votes, other: Votes): boolean {
 class WalProof {
   private readonly source: Source;
   private readonly hash: Hash = createHash('sha256');
-  /** Safekeepers make up what is before the timeline's start, and digest only what follows. */
+  /**
+   * Bytes at the start of the stream that are still to be left out of the hash. Before the timeline's start, a
+   * safekeeper streams generated filler, which its digest does not cover.
+   */
   private skippedBytes: number;
   private readonly from: Lsn;
 

@@ -5,7 +5,7 @@ import type { TransferMemory } from '../transfer-memory.ts';
 
 const SYNCS_IN_FLIGHT_MAX = 4;
 const WRITES_IN_FLIGHT_MAX = 2;
-/** Blocks of zeros that begin at a multiple of this become holes. Larger than the blocks of file systems. */
+/** The size and alignment of the blocks that become holes if they are all zero. Larger than a file system's blocks. */
 const HOLE_BYTES = 16 * 1024;
 
 interface Batch {
@@ -33,14 +33,14 @@ export class WriteBuffers implements AsyncDisposable {
     return this.pool.sizeBytes;
   }
 
-  /** Parts of the shared zero buffer need no comparison. */
+  /** Whether `bytes` is a slice of the shared zero buffer, and so is known to be zero without a comparison. */
   isKnownZero(bytes: Uint8Array): boolean {
     return bytes.buffer === this.zeros.buffer;
   }
 
-  /** Compares at most {@link HOLE_BYTES}. */
+  /** Whether the bytes from `from` to `to` are all zero. The range must not be longer than {@link HOLE_BYTES}. */
   isZero(bytes: Uint8Array, from: number, to: number): boolean {
-    // Most blocks of WAL are told by one byte.
+    // Most blocks of WAL begin with a byte that is not zero, so they need no full comparison.
     return bytes[from] === 0 && this.zeros.compare(bytes, from, to, 0, to - from) === 0;
   }
 
@@ -55,7 +55,7 @@ export class WriteBuffers implements AsyncDisposable {
     if (buffer === undefined) return;
     this.filling = undefined;
     const written = write(buffer.bytes);
-    // The next wait reports the error.
+    // A failure can be ignored here, because `awaitOldest` throws it later.
     written.catch(() => undefined);
     this.batches.push({ buffer, written });
     if (this.batches.length > WRITES_IN_FLIGHT_MAX) await this.awaitOldest();
@@ -105,7 +105,8 @@ export class FileWriter implements AsyncDisposable {
   static async create(files: FileSystem, path: string, sizeBytes: number, buffers: WriteBuffers): Promise<FileWriter> {
     const file = await files.open(path, 'Create');
     try {
-      // Writes within the file's size do not wait for each other, and the file may end in a hole.
+      // Set the final size first. Writes that do not extend the file do not wait for each other, and trailing zeros are
+      // never written.
       await file.truncate(sizeBytes);
     } catch (error) {
       await file[Symbol.asyncDispose]();
@@ -114,7 +115,9 @@ export class FileWriter implements AsyncDisposable {
     return new FileWriter(file, buffers);
   }
 
-  /** Copies everything but blocks of zeros. */
+  /**
+   * Appends `piece`, but skips blocks of zeros. The bytes are copied, so the caller may reuse the buffer afterwards.
+   */
   async write(piece: Uint8Array): Promise<void> {
     for (let at = 0; at < piece.length;) {
       const dataStart = this.endOfRun(piece, at, true);
@@ -137,7 +140,9 @@ export class FileWriter implements AsyncDisposable {
     await this.file[Symbol.asyncDispose]();
   }
 
-  /** End of the run of blocks from `piece[at]` on that are all zero, or all not. */
+  /**
+   * Returns the end of the run of blocks from `piece[at]` on: of zero blocks if `isZero`, otherwise of other blocks.
+   */
   private endOfRun(piece: Uint8Array, at: number, isZero: boolean): number {
     if (this.buffers.isKnownZero(piece)) return isZero ? piece.length : at;
     let end = at;
@@ -178,8 +183,8 @@ export class SyncQueue implements AsyncDisposable {
   private failure: { readonly error: unknown } | undefined;
 
   /**
-   * Takes over the file unless it throws. Waits while too many files are being synced. Throws the error of an earlier
-   * sync.
+   * Queues `file` to be synced and closed, and waits while too many files are being synced. Throws the error of an
+   * earlier sync. If this method throws, the caller must close the file.
    */
   async add(file: OpenFile, signal: AbortSignal): Promise<void> {
     const permit = await this.permits.acquire(signal);

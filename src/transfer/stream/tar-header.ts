@@ -10,7 +10,7 @@ export const FIELDS = {
   size: { at: 124, bytes: 12 },
   checksum: { at: 148, bytes: 8 },
   type: { at: 156, bytes: 1 },
-  /** With the version. */
+  /** The magic string together with the version field after it. */
   magic: { at: 257, bytes: 8 },
 } as const;
 

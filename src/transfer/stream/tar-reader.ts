@@ -21,8 +21,8 @@ export interface ArchiveReader {
 /**
  * Reads the plain form of tar that safekeepers send: regular files with names of at most 100 bytes. Damage and
  * everything else (links, directories, extended headers, prefixes) are refused with a Failure `InvalidSnapshot`.
- * Content is returned in pieces as they arrive, each valid only until the next one. tar-stream needs a copy of each
- * (docs/internals/benchmarks.md).
+ * Content is returned in pieces as they arrive, each valid only until the next one. The library tar-stream is not used
+ * here, because it needs a copy of each piece (see docs/internals/benchmarks.md).
  */
 export class TarReader implements ArchiveReader {
   private readonly source: AsyncIterator<Uint8Array>;
@@ -114,7 +114,7 @@ export class TarReader implements ArchiveReader {
   }
 }
 
-/** Of the first block of a file that is no archive: what it is instead. */
+/** Given the first block of a file, explains why the file is not a tar archive. Undefined if it may be one. */
 export function explainOtherFormat(block: Buffer): string | undefined {
   if (isZero(block) || magicOf(block) === MAGIC) return undefined;
   return explainCompression(block) ?? 'it is not a tar archive: it must be what the command snapshot has written';

@@ -11,7 +11,7 @@ export interface TarEntry {
   readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
-/** tar-stream takes the seconds for a signed number of 32 bits. */
+/** The latest modification time that tar-stream can write: it treats the seconds as a signed 32-bit number. */
 const MODIFIED_MS_MAX = (2 ** 31 - 1) * 1_000;
 
 export function smallFile(name: string, content: Uint8Array): TarEntry {
@@ -19,8 +19,9 @@ export function smallFile(name: string, content: Uint8Array): TarEntry {
 }
 
 /**
- * Writes a tar archive. Nothing is read ahead or copied, so the source may reuse its buffers. A file's padding waits for
- * the next file, and the end-of-archive marker for the end of `entries`: an archive that breaks off never looks complete.
+ * Writes a tar archive. Nothing is read ahead or copied, so the source may reuse its buffers. A file's padding is
+ * written only once the next entry is available, and the end-of-archive marker only once `entries` has ended. So an
+ * archive that breaks off never looks complete.
  */
 export async function* writeArchive(
   entries: AsyncIterable<TarEntry> | Iterable<TarEntry>,
@@ -33,7 +34,7 @@ export async function* writeArchive(
     open?.end();
     if (open?.isPadded === true) yield await next();
     const mtime = new Date(Math.min(Math.max(0, modifiedMs), MODIFIED_MS_MAX));
-    // A wrong size also destroys the archive, which reports it.
+    // Ignore the entry's error. Content of a wrong size also destroys the archive, whose output then throws.
     const file = archive.entry({ name, size: sizeBytes, mtime }).on('error', () => undefined);
     yield await next();
     for await (const piece of content) {

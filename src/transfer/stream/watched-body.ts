@@ -1,7 +1,10 @@
 import { describeError, Failure } from '../../base/failure.ts';
 import type { RateLimit } from '../../base/rate-limit.ts';
 
-/** Every body ends with it, and a new error each time would collect a stack that nobody reads. */
+/**
+ * The reason with which bodies are destroyed. One instance is shared, because every body is destroyed in the end, and a
+ * new Error each time would capture a stack trace that nobody reads.
+ */
 const NOT_READ = new Error('the snapshot is not read any further');
 
 /**
@@ -23,7 +26,7 @@ export function generatedBody(
     [Symbol.asyncIterator]: () => pieces,
     destroy: (reason = NOT_READ) => {
       stop.abort(reason);
-      // Only the caller that waits for a piece needs the error.
+      // Ignore errors here. A caller that is waiting for a piece gets the error from its own call.
       pieces.return().catch(() => undefined);
     },
   };
@@ -53,9 +56,10 @@ export interface BodyWatch {
 }
 
 /**
- * The body's chunks. It ends only when the body has ended cleanly. The time that we need between two chunks, for a slow
- * disk for example, does not count as silence of the sender. Throws the signal's reason, a Failure `DonorStalled`, or
- * the result of `explain`, which is `SnapshotBroken` by default. Disposing it destroys the body.
+ * Iterates over a body's chunks with a stall timeout. The iteration ends normally only if the body has ended cleanly.
+ * Time that the consumer spends between two chunks, on a slow disk for example, does not count towards the timeout.
+ * Throws the signal's reason, a Failure `DonorStalled`, or the result of `explain`, which is `SnapshotBroken` by
+ * default. Disposing it destroys the body.
  */
 export class WatchedBody implements AsyncIterableIterator<Uint8Array>, Disposable {
   private readonly body: SnapshotBody;
@@ -122,7 +126,7 @@ export class WatchedBody implements AsyncIterableIterator<Uint8Array>, Disposabl
   }
 }
 
-/** The message of safekeepers. */
+/** The failure for a broken HTTP body, with the same message as a safekeeper's. */
 function brokenResponse(cause: unknown): Failure {
   return new Failure('SnapshotBroken', `error decoding response body: ${describeError(cause)}`, { cause });
 }

@@ -11,16 +11,22 @@ export const ZERO_RUNS = 'x-zero-runs';
 
 const RUN = 2 ** 31;
 const HEADER_BYTES = 4;
-/** Zeros are searched in blocks. Other data costs only a look at the first bytes of each block. */
+/**
+ * The encoder looks for zeros in blocks of this size. For a block of other data, the comparison ends after a few bytes.
+ */
 const BLOCK_BYTES = 16 * 1024;
-/** Up to this size copying the bytes after the header costs less than another write to the socket. */
+/**
+ * Literals up to this size are copied into one buffer with their header, which costs less than a second socket write.
+ */
 const JOINED_BYTES_MAX = 32 * 1024;
 
 /**
- * Turns blocks of zeros into runs; parts of `zeros`, which has at least one block, are not even compared. The generator
- * of the pieces may overwrite a piece once the next but one is requested, as without coding. So every piece must
- * produce output, which shows that the reader is done with the previous one. Only parts of `zeros`, which are never
- * overwritten, may produce none.
+ * Encodes blocks of zeros as runs. `zeros` must be at least one block long. Pieces that are slices of it are known to
+ * be zero, and are not compared.
+ *
+ * The source may overwrite piece n once piece n + 2 is requested, as it may without this coding. So every piece must
+ * produce output: only the reader's next request shows that it is done with the previous piece. Slices of `zeros` need
+ * not produce output, because they are never overwritten.
  */
 export async function* encodeZeroRuns(
   pieces: AsyncIterable<Uint8Array>,
@@ -48,7 +54,7 @@ export async function* encodeZeroRuns(
   if (run > 0) yield headerOf(run, 0);
 }
 
-/** End of the run of blocks from `at` on that are all zero, or all not. */
+/** Returns the end of the run of blocks from `at` on that are like the first one: all zero, or all with other data. */
 function endOfBlocks(piece: Uint8Array, at: number, zeros: Buffer): number {
   if (piece.buffer === zeros.buffer) return piece.length;
   const blockEnd = (start: number) => Math.min(piece.length, start + BLOCK_BYTES);
@@ -58,7 +64,7 @@ function endOfBlocks(piece: Uint8Array, at: number, zeros: Buffer): number {
   return end;
 }
 
-/** Compares at most one block. */
+/** Whether the bytes from `from` to `to` are all zero. The range must not be longer than one block. */
 function isZero(piece: Uint8Array, from: number, to: number, zeros: Buffer): boolean {
   return piece.buffer === zeros.buffer || zeros.compare(piece, from, to, 0, to - from) === 0;
 }

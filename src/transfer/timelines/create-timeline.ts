@@ -29,9 +29,9 @@ export interface CreateTimelineRequest extends TenantTimelineId {
   readonly startLsn: Lsn;
   /** Defaults to `startLsn`. */
   readonly commitLsn: Lsn | undefined;
-  /** The term in which its log counts as written; by default none. */
+  /** The new replica's term, which is also the only entry of its term history; by default 0. */
   readonly term?: Term;
-  /** The file of the segment in which it ends; by default none. */
+  /** The segment file in which the timeline's WAL ends, to be written beside the control file; by default none. */
   readonly lastSegment?: SegmentFile | undefined;
 }
 
@@ -40,9 +40,9 @@ export type CreateTimelineOutcome =
   | { readonly kind: 'AlreadyExists'; readonly timeline: Timeline };
 
 /**
- * Creates a timeline without WAL. An existing one stays unchanged, whatever the request says. Throws a Failure
- * `TimelineRefused` (deleted), `InvalidTimeline`, `TimelineNotLoaded`, `CreationInProgress`, `DiskFull` or
- * `DiskFailed`.
+ * Creates a timeline that has no WAL files except `lastSegment`. An existing timeline stays unchanged, whatever the
+ * request says. Throws a Failure `TimelineRefused` (deleted), `InvalidTimeline`, `TimelineNotLoaded`,
+ * `CreationInProgress`, `DiskFull` or `DiskFailed`.
  */
 export async function createTimeline(map: TimelineMap, request: CreateTimelineRequest): Promise<CreateTimelineOutcome> {
   const id = { tenantId: request.tenantId, timelineId: request.timelineId };
@@ -92,7 +92,10 @@ function initialControlFile(request: CreateTimelineRequest, wallTimeMs: number):
   };
 }
 
-/** The checks and messages of safekeepers, which crash on an unknown Postgres version, however. */
+/**
+ * Makes the same checks as a safekeeper, with the same messages. It also refuses an unknown Postgres version, on which
+ * a safekeeper would crash.
+ */
 function checkRequest(request: CreateTimelineRequest, commitLsn: Lsn): void {
   const name = formatTenantTimelineId(request);
   const zeroId = '0'.repeat(32);

@@ -19,8 +19,8 @@ export interface DeleteOutcome {
 }
 
 /**
- * Deletes the local copy and leaves a tombstone, even when the timeline is not here. One durable rename takes the
- * directory from its live place; then its files are removed. Of a symbolic link only the link is removed. Remote
+ * Deletes the local copy and leaves a tombstone, even when the timeline is not here. The directory is first moved away
+ * with one durable rename, and then its files are removed. If it is a symbolic link, only the link is removed. Remote
  * storage is not touched. Throws a Failure `CreationInProgress`, `DeletionInProgress`, `TooManyTombstones`,
  * `DeadlineExceeded`, `DiskFull` or `DiskFailed`.
  */
@@ -44,7 +44,8 @@ export function deleteTenant(
 ): Promise<Map<TimelineId, DeleteOutcome>> {
   return explainDiskFailures('the tenant cannot be deleted', async () => {
     await map.tombstones.addTenant(tenantId, signal);
-    // Listed before the directory is read, so that a timeline installed meanwhile is in one of the two.
+    // List the running creations before reading the directory, so that a timeline that is installed meanwhile appears
+    // in one of the two lists.
     const timelineIds = new Set(map.listCreations(tenantId));
     for (const timelineId of await listDirectories(map, tenantId)) timelineIds.add(timelineId);
     const outcomes = new Map<TimelineId, DeleteOutcome>();
@@ -79,9 +80,9 @@ async function listDirectories(map: TimelineMap, tenantId: TenantId): Promise<Ti
 }
 
 /**
- * Deletes the local copy because this safekeeper is not a member of `membership`. Only a higher generation allows the
- * timeline here again. Throws a Failure `MembershipForbidden` or `GenerationConflict`, or one of {@link
- * deleteTimeline}.
+ * Deletes the local copy because this safekeeper is not a member of `membership`. While the tombstone lasts, the
+ * timeline can return only with a higher generation. Throws a Failure `MembershipForbidden` or `GenerationConflict`, or
+ * one of {@link deleteTimeline}.
  */
 export async function excludeTimeline(
   map: TimelineMap,
@@ -95,7 +96,7 @@ export async function excludeTimeline(
   }
   return await explainDiskFailures(CANNOT_DELETE, async () => {
     using mark = map.markDeletion(id);
-    // Held to the end, so that a newer configuration is adopted before the comparison or not at all.
+    // Hold the lock to the end, so that no newer configuration is adopted between the comparison and the removal.
     using _lock = await lockControlFile(mark, signal);
     const current = mark.timeline?.controlFile.membership;
     if (current !== undefined && membership.generation < current.generation) {
@@ -116,7 +117,10 @@ export function requireMembership(map: TimelineMap, membership: Membership): voi
   throw membershipForbidden(`refused to switch into ${wanted}, node ${map.safekeeperId} is not a member of it`);
 }
 
-/** Once its tombstone is durable the timeline is removed, even if the caller no longer waits. */
+/**
+ * Removes a timeline whose tombstone is already durable. It takes no signal, because the removal must go on even if the
+ * caller stops waiting.
+ */
 async function remove(map: TimelineMap, id: TenantTimelineId, mark: DeletionMark): Promise<DeleteOutcome> {
   retire(id, mark);
   using _lock = await lockControlFile(mark, NEVER_ABORTED);
@@ -129,15 +133,16 @@ function retire(id: TenantTimelineId, mark: DeletionMark): void {
   mark.unpublish();
 }
 
-/** Waits for a running write of the control file. */
+/** Takes the timeline's lock, and so waits for a running write of the control file. Undefined if it is not loaded. */
 async function lockControlFile({ timeline }: DeletionMark, signal: AbortSignal): Promise<Disposable | undefined> {
   using deadline = startDeadline(limits.deletionWaitMs, 'the write of the control file', signal);
   return await timeline?.lock(deadline.signal);
 }
 
 /**
- * Call it only under the lock. A link is removed, its target stays, as with safekeepers: the target may be another live
- * timeline. The same holds below a tenant's link, unless the timeline was loaded as this tenant's.
+ * Removes the timeline's directory. The caller must hold the timeline's lock. If the directory is a symbolic link, only
+ * the link is removed, as safekeepers do, because the target may be another live timeline. For the same reason nothing
+ * is removed if the tenant's directory is a link, unless the timeline was loaded as this tenant's.
  */
 async function takeAway(map: TimelineMap, id: TenantTimelineId, { timeline }: DeletionMark): Promise<DeleteOutcome> {
   const { files } = map;
@@ -154,7 +159,10 @@ async function isLink(files: FileSystem, path: string): Promise<boolean> {
   return (await files.status(path))?.kind === 'Other';
 }
 
-/** Returns false when the directory is on another file system than the temp directories. */
+/**
+ * Moves the directory into a temp directory, which is then removed. Returns false if the two are on different file
+ * systems.
+ */
 async function moveAway(map: TimelineMap, id: TenantTimelineId, directory: string): Promise<boolean> {
   await using temp = await map.createTempDirectory(id);
   try {

@@ -15,8 +15,9 @@ export interface ReadyDirectory {
 }
 
 /**
- * Moves a ready directory to its live place and publishes the timeline, both under the mark. Throws a Failure
- * `TimelineNotLoaded` when the place is taken. A crash leaves nothing or the whole timeline.
+ * Moves a ready directory to `<data>/<tenant>/<timeline>`, and adds the timeline to the map. `mark` keeps others from
+ * creating or deleting the timeline meanwhile. Throws a Failure `TimelineNotLoaded` when that path exists. A crash
+ * leaves either nothing or the whole timeline.
  */
 export async function install(map: TimelineMap, mark: CreationMark, ready: ReadyDirectory): Promise<Timeline> {
   const directory = map.directoryOf(mark.id);

@@ -30,9 +30,9 @@ export interface LoadedTimelines {
 }
 
 /**
- * Makes the directory entries durable. A killed process may have left renames that are visible but not yet on the disk,
- * and nothing may be built on those: neither the response that a timeline exists, nor the removal of a deleted
- * timeline's files. Throws a Failure `DataDirectoryMissing` or `LinkBroken`.
+ * Syncs the data directory and the tenants' directories. A killed process may have left renames that are visible but
+ * not yet durable. They must be durable before we report that a timeline exists, or remove the files of a deleted
+ * timeline. Throws a Failure `DataDirectoryMissing` or `LinkBroken`.
  */
 export async function syncNames(files: FileSystem, dataDirectory: string): Promise<void> {
   const tenants = await listTenantDirectories(files, dataDirectory);
@@ -105,7 +105,8 @@ async function listTenantDirectories(files: FileSystem, dataDirectory: string): 
   const tenants = await listIdDirectories(files, dataDirectory);
   const broken = tenants.find(({ kind }) => kind === undefined);
   if (broken === undefined) return tenants.map(({ name }) => name);
-  // Safekeepers do not start either: they would take the timelines of an unmounted disk for lost.
+  // The link may lead to a disk that is not mounted, whose timelines would look lost. Safekeepers refuse to start in
+  // this case, too.
   const problem = `${join(dataDirectory, broken.name)} is a broken symbolic link`;
   throw new Failure('LinkBroken', `${problem}: mount what it leads to, or remove it`, { retry: 'after-change' });
 }

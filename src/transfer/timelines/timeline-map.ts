@@ -47,7 +47,10 @@ export type TimelineLookup =
   | { readonly kind: 'Deleted' }
   | { readonly kind: 'NotFound' };
 
-/** Whether tombstones prevent a creation. That of an exclusion does so only up to its generation. */
+/**
+ * Decides whether a tombstone prevents the creation of a timeline. An exclusion's tombstone does not prevent one with a
+ * higher generation. With `ignore`, no tombstone does.
+ */
 export interface TombstoneRule {
   /** Generation of the new timeline's configuration, if it has one. */
   readonly generation: Generation | undefined;
@@ -78,8 +81,9 @@ export type CreationClaim =
   | { readonly kind: 'AlreadyExists'; readonly timeline: Timeline };
 
 /**
- * All timelines of one data directory. Lookups and marks are synchronous, so two callers cannot both find a timeline
- * absent and create it. Only the holder of a mark touches that timeline's live directory.
+ * All timelines of one data directory. A mark is the exclusive right to create or delete one timeline, and only its
+ * holder creates or removes that timeline's directory. Looking up and marking are synchronous, so two callers cannot
+ * both find a timeline absent and create it.
  */
 export class TimelineMap {
   readonly files: FileSystem;
@@ -133,7 +137,7 @@ export class TimelineMap {
       const { loaded, unloaded } = await loadTimelines(files, dataDirectory, log, signal);
       const map = new TimelineMap({ ...options, files }, tombstones, loaded, unloaded);
       for (const { id, controlFile } of loaded) {
-        // A timeline that returned after an exclusion, when a crash came before its tombstone was lifted.
+        // A timeline may have returned after an exclusion, and the process crashed before it lifted the tombstone.
         if (!tombstones.blocks(id, controlFile.membership.generation)) await map.liftTombstone(id);
       }
       return map;
@@ -224,7 +228,10 @@ export class TimelineMap {
     return { timeline: this.timelines.get(key), unpublish, [Symbol.dispose]: unmark };
   }
 
-  /** The timeline is here even if this write fails; the next start tries again. */
+  /**
+   * Removes the tombstone of a timeline that is back. A failure is only logged, because the timeline is installed
+   * anyway and the next start tries again.
+   */
   private async liftTombstone(id: TenantTimelineId): Promise<void> {
     try {
       await this.tombstones.lift(id, NEVER_ABORTED);
@@ -248,8 +255,8 @@ export class TimelineMap {
 }
 
 /**
- * Creates the tenants' directories, each only once, and makes them durable. It remembers at most as many as there are
- * on the disk, because nothing here removes one.
+ * Creates each tenant's directory once, and makes it durable. The cache of created directories needs no size limit:
+ * this program never removes a tenant's directory, so there are no more entries than directories on the disk.
  */
 export class TenantDirectories {
   private readonly files: FileSystem;
@@ -259,7 +266,7 @@ export class TenantDirectories {
     this.files = files;
   }
 
-  /** Does the work when the directory exists, and again if somebody has removed it meanwhile. */
+  /** Ensures that the directory exists, and runs `work`. If somebody has removed the directory, repeats both once. */
   async within(path: string, work: () => Promise<void>): Promise<void> {
     await this.ensure(path);
     try {

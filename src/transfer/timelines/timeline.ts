@@ -22,7 +22,7 @@ export interface TimelineOptions {
   readonly directory: string;
   /** The state on disk. */
   readonly controlFile: ControlFile;
-  /** End of the WAL, found in the WAL itself. For an offloaded timeline, its end at that time. */
+  /** End of the WAL, found in the WAL itself. For an offloaded timeline, the end when it was offloaded. */
   readonly flushLsn: Lsn;
 }
 
@@ -55,7 +55,7 @@ export class Timeline {
     return this.state;
   }
 
-  /** The API calls it `epoch`. */
+  /** The term of the last WAL record. The safekeeper's HTTP API calls it `epoch`. */
   get lastLogTerm(): Term {
     return lastLogTerm(this.state.termHistory, this.flushLsn);
   }
@@ -103,7 +103,10 @@ export class Timeline {
     return { previous, current };
   }
 
-  /** Makes the state durable, so that a copy by a donor is as fresh as its status. */
+  /**
+   * Writes the control file unless it is known to be durable. Clients ask a donor for this before a copy, so that the
+   * copy is as recent as the donor's status.
+   */
   async checkpoint(signal: AbortSignal): Promise<void> {
     using _lock = await this.lock(signal);
     this.cancellation.signal.throwIfAborted();
@@ -130,7 +133,7 @@ export class Timeline {
     return { previous, current: next };
   }
 
-  /** Call it only under the lock: two writers would share one partial file. */
+  /** Call it only under the lock: two concurrent calls would write to the same temporary file. */
   private async persist(next: ControlFile): Promise<void> {
     this.cancellation.signal.throwIfAborted();
     const path = join(this.directory, CONTROL_FILE_NAME);

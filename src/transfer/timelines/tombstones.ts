@@ -13,7 +13,9 @@ import { generation, type Generation } from '../../domain/membership.ts';
 
 export { TOMBSTONE_FILE_NAME };
 
-/** Stands in place of the time of a deletion: the timeline is back, and earlier lines about it no longer count. */
+/**
+ * A line with this value as its time lifts a tombstone: the timeline is back, and its earlier lines no longer count.
+ */
 const LIFTED = 0;
 const LINE = /^([0-9]{1,15}) ([0-9a-f]{32}) ([0-9a-f]{32}|-) ([0-9]{1,10}|-)$/;
 
@@ -27,8 +29,9 @@ interface Tombstone {
 }
 
 /**
- * Deletions of the last 24 hours; a late pull must not bring these timelines back. They are kept in an append-only file
- * of lines `<ms since epoch> <tenant> <timeline or -> <generation or ->`. Each start rewrites it without expired lines.
+ * The tombstones of the last 24 hours, which keep a late pull from bringing a deleted timeline back. They are stored in
+ * an append-only file of lines `<ms since epoch> <tenant> <timeline or -> <generation or ->`. Each start rewrites it
+ * without expired lines.
  */
 export class Tombstones {
   private readonly files: FileSystem;
@@ -88,7 +91,9 @@ export class Tombstones {
     await this.append({ ...id, generation: undefined, deletedAtMs: LIFTED }, signal);
   }
 
-  /** Whether the timeline must not be created with a configuration of `withGeneration`, if there is one. */
+  /**
+   * Whether a tombstone forbids creating the timeline with generation `withGeneration` (undefined: no configuration).
+   */
   blocks(id: TenantTimelineId, withGeneration: Generation | undefined): boolean {
     if (this.find(id.tenantId) !== undefined) return true;
     const tombstone = this.find(formatTenantTimelineId(id));
@@ -132,7 +137,8 @@ export class Tombstones {
     if (compacted.length + neededBytes > this.sizeBytesMax) {
       throw new Failure('TooManyTombstones', `${this.path} is full: too many timelines were deleted within 24 hours`);
     }
-    // When this fails the file may have been replaced all the same, so the next append has to compact again.
+    // If the write below fails, the file may or may not have been replaced, so its size is unknown. Count it as full,
+    // so that the next append compacts again.
     this.sizeBytes = this.sizeBytesMax;
     await writeFileDurably(this.files, this.path, compacted);
     this.sizeBytes = compacted.length;
@@ -151,7 +157,10 @@ export class Tombstones {
   }
 }
 
-/** A later exclusion does not weaken a deletion. */
+/**
+ * The generation to keep when a timeline gets a second tombstone. A deletion (undefined) wins over any exclusion, and
+ * of two exclusions the higher generation wins.
+ */
 function strictest(known: Tombstone | undefined, { generation }: Tombstone): Generation | undefined {
   if (known === undefined || generation === undefined) return generation;
   return known.generation === undefined || known.generation > generation ? known.generation : generation;
@@ -165,7 +174,7 @@ function formatLine(entry: Tombstone): string {
   return `${entry.deletedAtMs} ${entry.tenantId} ${entry.timelineId ?? '-'} ${entry.generation ?? '-'}\n`;
 }
 
-/** A killed process may have left a line that is in the page cache only; from here on it counts. */
+/** A killed process may have left a line that is only in the page cache. Sync it, because we now rely on that line. */
 async function syncFile(files: FileSystem, path: string): Promise<void> {
   await using file = await files.open(path, 'Update');
   await file.sync();
@@ -175,7 +184,7 @@ async function syncFile(files: FileSystem, path: string): Promise<void> {
 function wholeLines(text: string): string[] {
   // Text after the last line feed is incomplete.
   const lines = text.split('\n').slice(0, -1);
-  // The file had grown, but one of its pages was not written.
+  // Zero bytes mean that the file's new size reached the disk before a crash, but one of its pages did not.
   if (lines.at(-1)?.includes('\0') === true) lines.pop();
   return lines;
 }
