@@ -7,10 +7,13 @@ import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { WalRange } from '../safekeeper/http-api/wal-digest.ts';
 import { segmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
 
-// "Equal bytes" in docs/internals/recovery.md. Committed WAL is the same on all members, so different digests prove
-// damage.
+// Compares the members' WAL by digests ("Equal bytes" in docs/internals/recovery.md). Committed WAL is the same on all
+// members, so different digests prove that some replica is damaged.
 
-/** What record checksums say. `Odd`: only a byte without a checksum is unusual. */
+/**
+ * The result of checking a segment's WAL records against their checksums. `Odd` means that the records are valid, but a
+ * byte that no checksum covers is unusual, in a page header or in padding.
+ */
 export type RecordVerdict = 'Sound' | 'Odd' | 'Damaged' | 'Unknown';
 
 export interface ComparedMember {
@@ -20,20 +23,26 @@ export interface ComparedMember {
   readonly checkRecords: (range: WalRange, signal: AbortSignal) => Promise<RecordVerdict>;
 }
 
-/** The committed part of a segment. */
+/** The part of a segment that all compared members have committed. */
 export interface SharedSegment extends WalRange {
   readonly name: string;
 }
 
 export interface Comparison {
   readonly segment: SharedSegment;
-  /** Of the members that can read it. */
+  /** The segment's digest on each member that could read the segment. */
   readonly digests: ReadonlyMap<SafekeeperId, string>;
-  /** The members whose bytes are wrong. All that differ, if nothing decides between them. */
+  /**
+   * The members whose bytes are wrong, or may be wrong. If the digests differ, and neither record checksums nor a
+   * majority support any version, all members that have the segment on their disks are suspects.
+   */
   readonly suspects: readonly SafekeeperId[];
 }
 
-/** The WAL that all have committed, from where the longest copy would begin. */
+/**
+ * The segments of the WAL that all members have committed. They begin at the earliest segment that a pull from any of
+ * the members would copy.
+ */
 export function sharedSegments(members: readonly ComparedMember[]): SharedSegment[] {
   const statuses = members.map(({ status }) => status);
   const horizons = statuses.map(({ horizonLsn }) => horizonLsn).filter((at) => at !== INVALID_LSN);
@@ -51,14 +60,18 @@ export function sharedSegments(members: readonly ComparedMember[]): SharedSegmen
   return segments;
 }
 
-/** Whether a member still keeps the segment on its disk. It reads older ones from remote storage without saying so. */
+/**
+ * Whether a member still keeps the segment that contains `at` on its disk. If asked for an older segment, a safekeeper
+ * may read it from remote storage, and its response does not show that.
+ */
 export function keeps({ horizonLsn, walSegmentSize }: ReplicaStatus, at: Lsn): boolean {
   return horizonLsn < segmentEnd(at, walSegmentSize);
 }
 
 /**
- * Has the members hash one segment, which brings an offloaded timeline back. Missing files are left to the disk
- * evidence. Throws a Failure when a member that keeps the segment does not respond.
+ * Asks the members for their digests of one segment, and finds those whose bytes are wrong. The request makes a
+ * safekeeper download an offloaded timeline. A member that lacks the segment's file is no suspect here, because
+ * `readDisk` finds missing files. Throws a Failure if a member that keeps the segment does not respond.
  */
 export async function compareSegment(
   timeline: TenantTimelineId,
@@ -95,7 +108,10 @@ interface Version {
   readonly verdict: RecordVerdict;
 }
 
-/** Copies spread damage, so a majority only decides where checksums do not. */
+/**
+ * The members whose version of a segment is wrong. Record checksums decide first, and the majority decides only among
+ * the versions that remain. A majority alone could be wrong, because a pull copies damage to another member.
+ */
 function findWrong(versions: readonly Version[]): SafekeeperId[] {
   const alike = (one: Version) => versions.filter(({ digest }) => digest === one.digest);
   const judged = (wanted: RecordVerdict) =>

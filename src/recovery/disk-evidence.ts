@@ -13,10 +13,12 @@ type Client = Pick<SafekeeperClient, 'walPlacement' | 'walDigest'>;
 
 /**
  * Checks whether a safekeeper can read the WAL that it reports ("No witness without its WAL" in
- * docs/internals/recovery.md). A safekeeper that lost WAL files still starts and reports its position, and a compute may
- * make it create new files full of zeros. So this reads a few small ranges of WAL that was not uploaded; uploaded WAL
- * would be read from remote storage. An offloaded timeline is skipped, unless `bringsBack` allows the safekeeper to
- * download it. Throws a Failure when the safekeeper is unreachable.
+ * docs/internals/recovery.md). A safekeeper that has lost WAL files still starts and reports its position, and a
+ * compute may make it create new files full of zeros. So this function has the safekeeper read a few small ranges of
+ * WAL. Only WAL that is not uploaded yet is tested, because the safekeeper could read uploaded WAL from remote storage.
+ *
+ * An offloaded timeline is skipped, unless `bringsBack` allows the safekeeper to download it. Throws a Failure when the
+ * safekeeper is unreachable.
  */
 export async function readDisk(
   client: Client,
@@ -26,15 +28,16 @@ export async function readDisk(
 ): Promise<DiskEvidence> {
   const placement = await client.walPlacement(timeline, signal);
   if (bringsBack && placement?.isOffloaded === true) return await readOffloaded(client, timeline, placement, signal);
-  // Without remote storage there may be many thousands. The last ones show whether the WAL ends where it should; a donor
-  // that lacks others cannot complete its copy.
+  // Read only the last samples, because a safekeeper without remote storage may have many thousands of segments. The
+  // last segments show whether the WAL ends where it should. If a donor lacks an earlier segment, the copy fails
+  // anyway.
   const last = (samples: readonly WalSample[]) => samples.slice(-2 * limits.snapshotSegmentCountMax);
   return await readTwice(client, timeline, placement, last, signal);
 }
 
 /**
- * Like {@link readDisk}, but of a long timeline only some segments: other ones in each turn, and always the last one. So
- * it takes little time, and is no evidence that a replica is intact.
+ * Like {@link readDisk}, but checks only some segments of a long timeline: always the last one, and a different share
+ * of the others for each `turn`. That takes little time, but a good result does not prove that the replica is intact.
  */
 export async function readSomeOfDisk(
   client: Client,
@@ -48,7 +51,10 @@ export async function readSomeOfDisk(
 
 type Choose = (samples: readonly WalSample[]) => readonly WalSample[];
 
-/** Files come and go while WAL is written, so only what is missing twice counts. */
+/**
+ * Looks for missing segments, and reports only those that a second read finds missing too. A single read could be
+ * wrong, because the safekeeper creates and removes files while WAL is written.
+ */
 async function readTwice(
   client: Client,
   timeline: TenantTimelineId,
@@ -80,7 +86,10 @@ async function readOffloaded(
   return { kind: 'Missing', segments: [placement.uploadedPartial ?? []].flat(), isOffloaded: true };
 }
 
-/** The names of the missing files. Undefined when nothing can be missing or read. */
+/**
+ * The file names of the sampled segments that are unreadable or have only zeros. Undefined if there is nothing to
+ * check: the safekeeper has no WAL that exists only on its disk, or lacks the API for this check.
+ */
 async function missingSegments(
   client: Client,
   timeline: TenantTimelineId,

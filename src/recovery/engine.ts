@@ -17,13 +17,13 @@ import { readReplicas } from './access/read-replicas.ts';
 import type { KnownDisks } from './known-disks.ts';
 import { type FenceTarget, letCatchUp, letSettle, type RaisedFence, raiseFence } from './raise-fence.ts';
 
-/** Access to the members of one timeline. Each read returns undefined without a response. */
+/** Access to the members of one timeline. Each read returns undefined if it gets no response. */
 export interface RecoverySite extends FenceTarget {
   readonly clientOf: (id: SafekeeperId) => SafekeeperClient | undefined;
   readonly disks: KnownDisks;
   readDisk(id: SafekeeperId, signal: AbortSignal): Promise<DiskEvidence | undefined>;
   readSpace(id: SafekeeperId, signal: AbortSignal): Promise<SpaceEvidence | undefined>;
-  /** Only needed for evidence that the caller does not bring. */
+  /** This read and `readOwnership` may be left out if the caller already puts their results into the plan's input. */
   readProcess?(id: SafekeeperId, signal: AbortSignal): Promise<ProcessStart | 'NotOffered' | undefined>;
   readOwnership?(id: SafekeeperId, signal: AbortSignal): Promise<OwnershipEvidence | undefined>;
 }
@@ -31,8 +31,9 @@ export interface RecoverySite extends FenceTarget {
 type Inspect = Extract<Plan, { kind: 'Inspect' }>;
 
 /**
- * The steps of every recovery up to the copy, for the operator, `restore` and `install`: decide, fence, confirm. The caller
- * copies. Without a response no step goes on.
+ * The steps of every recovery before the copy: decide, raise the fence, and confirm. The operator, `restore` and
+ * `install` all use these steps, and then make the copy themselves. A missing response never counts as permission to go
+ * on.
  */
 export class RecoveryEngine {
   private readonly site: RecoverySite;
@@ -42,8 +43,8 @@ export class RecoveryEngine {
   }
 
   /**
-   * Plans, and reads the evidence that the plan asks for, until it needs no more. It is still `Inspect` when a safekeeper
-   * does not respond, or `mayRead` says no.
+   * Plans the recovery. If the plan is `Inspect`, which asks for more evidence, this method reads that evidence and
+   * plans again. The returned plan is `Inspect` only if a read got no response, or if `mayRead` forbids the reads.
    */
   async decide(
     input: PlanInput,
@@ -73,12 +74,18 @@ export class RecoveryEngine {
     return raised;
   }
 
-  /** Judges the final read. If the plan still holds, copy at once. */
+  /**
+   * Checks the intent against the final read of the members. If the intent is confirmed, the caller must start the copy
+   * at once.
+   */
   confirm(intent: RecoveryIntent, look: Omit<Recheck, 'evidence'>): Confirmation {
     return confirmIntent(intent, { ...look, evidence: { disks: this.site.disks.valid() } });
   }
 
-  /** Sends a configuration to the members that missed it. Safekeepers only accept higher generations, so it may be repeated. */
+  /**
+   * Sends a membership configuration to the members that have missed it. Repeating that is harmless, because a
+   * safekeeper accepts only a higher generation than its own.
+   */
   async deliver({ membership, missedBy }: MissedMembership, signal: AbortSignal): Promise<void> {
     const { clientOf, timeline } = this.site;
     await Promise.allSettled(
@@ -88,13 +95,14 @@ export class RecoveryEngine {
   }
 
   /**
-   * Makes a compute refill a hollow replica. It raises a fence, and then sends the configuration that the replica
-   * lacks. The configuration lets the replica vote, so the replica first gets the term below which it must not vote.
+   * Takes one of two steps that make a compute send its WAL to an empty, hollow replica. The first step raises a fence.
+   * The second step, for a plan with `admits`, sends the membership configuration that the replica lacks. That
+   * configuration lets the replica vote, so its term is raised first, to keep it from voting in an old term.
    */
   async refill(refill: Refill, signal: AbortSignal): Promise<RaisedFence | undefined> {
     const { raised, admits, recipient } = refill;
     if (admits === undefined) {
-      // A hollow replica endangers commits, so this fence waits for no lagging witness.
+      // Do not wait for a lagging witness to catch up, as `fence` does, because a hollow replica endangers commits.
       const reads = await readReplicas(this.site.source, raised, signal);
       return await raiseFence(refill, reads, this.site, signal);
     }

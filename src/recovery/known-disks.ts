@@ -3,35 +3,42 @@ import type { SafekeeperId } from '../domain/ids.ts';
 import type { DiskEvidence, Observation, ReplicaStatus } from '../domain/observation.ts';
 import { statusOf } from '../domain/replicas/replica-state.ts';
 
-/** How long the result of a check counts: files may be deleted or put back meanwhile. */
+/**
+ * How long the result of a check of a replica's WAL files is valid. The limit is needed because files may be deleted or
+ * put back later.
+ */
 export const DISK_RECHECK_MS = 10 * 60_000;
 
-/** The same for the good result that a copy relies on. */
+/** How old a good result may be if a copy is to rely on it. */
 const COPY_RECHECK_MS = 20_000;
 
 interface Checked {
   readonly evidence: DiskEvidence;
-  /** Where the replica's log was. */
+  /** The replica's term and the end of its WAL at the time of the check. */
   readonly at: Pick<ReplicaStatus, 'flushLsn' | 'term'> | undefined;
   /** Monotonic time. */
   checkedMs: number;
 }
 
 /**
- * Whether the members can read their WAL of one timeline. A good result counts until the log moves or it expires. Damage
- * counts until the next check, because more WAL brings no file back.
+ * Remembers for one timeline whether each member can read its WAL files. A good result is valid until it expires, or
+ * until the replica's term or WAL changes. A result of damage is valid until the next check, because new WAL does not
+ * bring a missing file back.
  */
 export class KnownDisks {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly disks = new Map<SafekeeperId, Checked>();
 
-  /** `damaged` were found so before. */
+  /** `damaged` are the members that were found damaged earlier. They are due for another check at once. */
   constructor(clock: Pick<Clock, 'monotonicMs'>, damaged: readonly SafekeeperId[] = []) {
     this.clock = clock;
     for (const id of damaged) this.suspect(id, { kind: 'Missing', segments: [] });
   }
 
-  /** The results that count for this observation. Without one, only damage. */
+  /**
+   * The results that are still valid for the replicas as `observation` shows them. Without an observation, only the
+   * results of damage are returned.
+   */
   valid(observation: Observation = new Map()): Map<SafekeeperId, DiskEvidence> {
     const valid = [...this.disks].filter(([id, { at, evidence, checkedMs }]) => {
       const status = statusOf(observation, id);
@@ -41,7 +48,10 @@ export class KnownDisks {
     return new Map(valid.map(([id, { evidence }]) => [id, evidence]));
   }
 
-  /** Forgets the good results from before `beforeMs` that are too old for a copy. Returns whether there were any. */
+  /**
+   * Forgets the good results that are too old for a copy to rely on. Results from `beforeMs` or later are always kept.
+   * Returns whether any result was forgotten.
+   */
   forgetAged(beforeMs: number): boolean {
     const oldestMs = Math.min(beforeMs, this.clock.monotonicMs() - COPY_RECHECK_MS);
     const aged = [...this.disks].filter(
@@ -51,13 +61,16 @@ export class KnownDisks {
     return aged.length > 0;
   }
 
-  /** Whether damage has to be checked again. */
+  /** Whether the member was found damaged, and is due for another check. */
   isDue(id: SafekeeperId): boolean {
     const checked = this.disks.get(id);
     return checked?.evidence.kind === 'Missing' && this.clock.monotonicMs() >= checked.checkedMs + DISK_RECHECK_MS;
   }
 
-  /** Takes the result of a check of an observed replica. No response changes nothing. */
+  /**
+   * Stores the result of a check. Does nothing if the check got no response, or if `observation` has no status of the
+   * replica.
+   */
   note(id: SafekeeperId, observation: Observation, evidence: DiskEvidence | undefined): void {
     const status = statusOf(observation, id);
     if (status === undefined || evidence === undefined) return;
@@ -65,7 +78,7 @@ export class KnownDisks {
     this.disks.set(id, { evidence, at, checkedMs: this.clock.monotonicMs() });
   }
 
-  /** Takes damage that is checked again at once. */
+  /** Stores suspected damage, and makes the member due for another check at once. */
   suspect(id: SafekeeperId, evidence: DiskEvidence): void {
     this.disks.set(id, { evidence, at: undefined, checkedMs: Number.NEGATIVE_INFINITY });
   }

@@ -14,8 +14,8 @@ import { keeps, type RecordVerdict } from './compare-wal.ts';
 type Connection = Awaited<ReturnType<WalClient['openWalStream']>>;
 
 /**
- * Checks the committed records of one segment on a running safekeeper, through its WAL service. `Unknown` when that
- * cannot be reached. Throws only the signal's reason.
+ * Checks the committed records of one segment on a running safekeeper, by streaming them from its WAL service. Returns
+ * `Unknown` if the WAL cannot be streamed. Throws only the signal's reason.
  */
 export async function checkMemberRecords(
   { client, status }: { readonly client: WalClient; readonly status: ReplicaStatus },
@@ -32,7 +32,8 @@ export async function checkMemberRecords(
     const connect = (at: Lsn) =>
       client.openWalStream(port, { timeline, from: at, term: undefined, clock }, deadline.signal);
     using source = new StreamedWal(connect, status, deadline.signal);
-    // The first record may begin in the segment before.
+    // The segment's first record may begin in the previous segment, so start there if the member still has that
+    // segment.
     const start = keeps(status, lsn(from - 1n)) ? lsn(from - 1n) : from;
     const buffer = new Uint8Array(limits.walSegmentSizeMin / 8);
     let range = recordRange(view.controlFile, segmentNumber(start, status.walSegmentSize), until);
@@ -50,7 +51,10 @@ export async function checkMemberRecords(
   }
 }
 
-/** Committed WAL as segment files. Each read that does not follow the last one opens a new stream. */
+/**
+ * Presents a safekeeper's stream of committed WAL as segment files. A read that does not begin where the previous read
+ * ended opens a new stream.
+ */
 class StreamedWal implements WalSource, Disposable {
   private readonly connect: (from: Lsn) => Promise<Connection>;
   private readonly status: ReplicaStatus;

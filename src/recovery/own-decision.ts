@@ -15,9 +15,12 @@ import type { Replica } from '../domain/replicas/replica-state.ts';
 import { describeUnheard, type Peers } from './access/peers.ts';
 import type { MemberReaderOptions } from './access/member-reader.ts';
 
-/** What the rules allow for our own replica now. Messages are one sentence for people. */
+/**
+ * What the rules of recovery allow `restore` or `install` to do now about the replica of its own safekeeper. Each
+ * message is meant for people.
+ */
 export type OwnDecision =
-  /** Must be confirmed immediately before it is carried out. */
+  /** The replica may be copied. The intent must be confirmed (`OwnRecovery.confirm`) immediately before the copy. */
   | {
       readonly kind: 'Act';
       readonly intent: RecoveryIntent;
@@ -26,25 +29,27 @@ export type OwnDecision =
       readonly commitsWait: boolean;
     }
   | { readonly kind: 'Wait'; readonly reason: WaitReason; readonly message: string; readonly untilMs: number }
-  /** The timeline has other members. */
+  /** This safekeeper is not a member of the timeline. */
   | { readonly kind: 'NotMember'; readonly message: string }
   | { readonly kind: 'Refused'; readonly reason: RefusalReason; readonly message: string };
 
-/** Something that a person has to change, or that did not happen in time. */
+/** Why a recovery is refused: either a person has to change something, or a wait has timed out. */
 export type RefusalReason = BlockedReason | Exclude<WaitReason, 'GracePeriod'>;
 
-/** A wait that has no deadline yet. */
+/** A wait that has no timeout yet. `OwnRecovery` adds the timeout, and turns this wait into `Wait` or `Refused`. */
 export interface OpenWait {
   readonly kind: 'OpenWait';
   readonly reason: WaitReason;
   readonly message: string;
-  /** Monotonic time in ms at which the rules decide anew; Infinity when only a response is missing. */
+  /** The monotonic time in ms at which to plan again; Infinity if the wait is only for a response. */
   readonly untilMs: number;
-  /** Whether the rules have given up waiting. */
+  /** Whether the plan says that waiting alone no longer helps. */
   readonly isStalled: boolean;
 }
 
-/** Translates the plan for a timeline into what its own safekeeper may do. */
+/**
+ * Translates the plan for a timeline into a decision for the stopped safekeeper `ownId`, which is to get the replica.
+ */
 export function toOwnDecision(
   { plan, members, replicas, commitsWait = false }: Planned,
   observation: Observation,
@@ -100,21 +105,27 @@ export function waitForWitnesses(message: string): OpenWait {
   return { kind: 'OpenWait', reason: 'WaitingForWitnesses', message, untilMs: Infinity, isStalled: false };
 }
 
-/** Members that are not named as peers, when the others are too few. Waiting does not help then. */
+/**
+ * The members that the user has to add with `--peer`: those that are not among the peers, if the other members have no
+ * quorum without them. Waiting would not help then, because these members are never asked.
+ */
 function membersToName(
   members: Members | undefined,
   replicas: readonly Replica[],
   ownId: SafekeeperId,
   peers: Peers,
 ): readonly SafekeeperId[] {
-  // A peer without a known id may be one of them.
+  // A peer that has not reported its id yet may be one of the members that seem to be left out.
   if (members === undefined || peers.silent.length > 0) return [];
   const unnamed = members.all.filter((id) => id !== ownId && peers.get(id) === undefined);
   const named = replicas.filter(({ id }) => !unnamed.includes(id));
   return isQuorumLost(members, named) ? unnamed : [];
 }
 
-/** When no member has the timeline, another peer may: the members that were named can be wrong. */
+/**
+ * Handles the case that no member has the timeline. The list of members may be wrong, so this function refuses if
+ * another peer has the timeline, and waits if a peer has not responded. Undefined if no peer has the timeline.
+ */
 function whoElseHasIt(
   observation: Observation,
   peers: Peers,
@@ -137,7 +148,10 @@ function askForPeers(unnamed: readonly SafekeeperId[]): string {
   return `${who} but not among the peers, and too few members are left without ${them}. Name ${them} with --peer.`;
 }
 
-/** Explains a refusal to the user of a command, who has no object to annotate or delete. */
+/**
+ * Explains a refusal to the user of a command. The operator's own messages do not always fit, because this user has no
+ * Kubernetes object to annotate or delete.
+ */
 function explainRefusal(
   plan: Extract<Plan, { kind: 'Blocked' }>,
   replicas: readonly Replica[],

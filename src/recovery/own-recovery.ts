@@ -39,13 +39,16 @@ import { describeUnheard, type Peer } from './access/peers.ts';
 export interface OwnRecoveryOptions extends MemberReaderOptions {
   /** Monotonic time in ms at which the data directory was locked. */
   readonly sinceMs: number;
-  /** When a connected compute may be restarted. */
+  /** When a fence may restart a connected compute's walproposer. */
   readonly fencing: RecoveryPolicy['fencing'];
   /** How long to wait for unreachable members, and for other changes. */
   readonly unknownTimeoutMs: number;
-  /** Term of an own replica in quarantine, in which it may have voted; otherwise 0. */
+  /**
+   * The highest term in which an earlier replica on this safekeeper, such as one in quarantine, may have voted; 0 if
+   * there is no such replica.
+   */
   readonly ownTerm: Term;
-  /** Raised by an earlier attempt. The data directory must have been locked since then. */
+  /** The fence that an earlier attempt has raised. Pass it only if the data directory has stayed locked since then. */
   readonly fence?: Fence | undefined;
   /** The baseline (the stored history of the timeline), if the operator has passed it on. */
   readonly baseline?: Baseline | undefined;
@@ -53,23 +56,27 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   readonly acceptedLoss?: string | undefined;
   /** Free space on our own disk; see "Free space first" in docs/internals/recovery.md. */
   readonly measureSpace: (signal: AbortSignal) => Promise<SpaceEvidence>;
-  /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/internals/recovery.md). */
+  /**
+   * Asks whether the storage controller still assigns the timeline to this safekeeper ("No resurrection" in
+   * docs/internals/recovery.md).
+   */
   readonly readOwnership: (question: Question, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
   /**
-   * Whether the operator names us as a member. Then only a copy needs the timeline's placement, of which the storage
-   * controller serves ten a second for each tenant.
+   * Whether the operator names this safekeeper as a member. If so, the storage controller is asked for the timeline's
+   * members only when a copy is about to be made. That saves time, because the controller answers only ten requests a
+   * second for each tenant.
    */
   readonly isNamedMember?: boolean | undefined;
 }
 
-/** A recovery that may run now: everything was read again milliseconds ago. */
+/** A recovery whose copy may begin now, because all members were read again just before. */
 export interface ConfirmedRecovery {
   readonly kind: 'Confirmed';
   readonly donor: Peer;
   readonly donorStatus: TimelineStatus;
-  /** Lowest term for the control file: the highest in which any member is known to have voted. */
+  /** The lowest term that the new replica may have: the highest term in which any member is known to have voted. */
   readonly floor: Term;
-  /** Least log that the replica must hold. */
+  /** The log end that the new replica must at least reach. */
   readonly expected: LogEnd;
   /** The configuration to install; undefined keeps the donor's. */
   readonly membership: Membership | undefined;
@@ -78,16 +85,19 @@ export interface ConfirmedRecovery {
 
 const RECHECK_MIN_MS = 1_000;
 
-/** The data directory is locked while this object exists, so no safekeeper can have run in between. */
+/**
+ * A constant start time for our own safekeeper's process, which tells the rules that the safekeeper has not restarted.
+ * That is true because the data directory stays locked during the recovery, so no safekeeper can run on it.
+ */
 const OWN_PROCESS = 0 as ProcessStart;
 
-/** What the peers say about an existing replica; `Unknown` when none of them responds. */
+/** Whether an existing replica is hollow, according to its peers; `Unknown` if too few of them have responded. */
 export type Hollowness = { readonly kind: 'Whole' | 'Unknown' } | { readonly kind: 'Hollow'; readonly message: string };
 
 /**
- * Recovers one replica for its own safekeeper, which is not running, by the operator's rules: `planRecovery` decides
- * and `confirmIntent` has the last word. Observations and the fence are remembered from one decision to the next, so
- * that all attempts share the fence.
+ * Prepares the recovery of one replica on a safekeeper that is not running, for `restore` and `install`. It uses the
+ * operator's rules: `planRecovery` decides, and `confirmIntent` checks the decision right before the copy. Observations
+ * and the fence are remembered from one decision to the next, so that all attempts share one fence.
  */
 export class OwnRecovery {
   private readonly options: OwnRecoveryOptions;
@@ -97,7 +107,7 @@ export class OwnRecovery {
   private memory: RecoveryMemory;
   private fence: Fence | undefined;
   private waitingSinceMs: number | undefined;
-  /** Number of started pulls. */
+  /** How many copies were confirmed so far. */
   private attempts = 0;
   private observed: Observation = new Map();
   private unknownTimeoutMs: number;
@@ -127,7 +137,7 @@ export class OwnRecovery {
     return this.observed;
   }
 
-  /** The members as it judged them; empty when they were not known. */
+  /** The members' replicas as the last decision judged them; empty if the members were not known. */
   get replicas(): readonly Replica[] {
     return this.judged;
   }
@@ -159,14 +169,15 @@ export class OwnRecovery {
     if (problem !== undefined)
       return this.limit(waitForWitnesses(`Cannot test whether the compute is still running: ${problem}.`));
     const decision = toOwnDecision(planned, observation, this.options);
-    // The wait is over. A copy may take longer than any wait, and must not use up the time of the next one.
+    // The wait is over, so reset its timer. Otherwise the time of a long copy would count against the timeout of the
+    // next wait.
     if (decision.kind === 'Act') this.waitingSinceMs = undefined;
     return decision.kind === 'OpenWait' ? this.limit(decision) : decision;
   }
 
   /**
-   * Raises the fence, reads all members again and checks whether the plan is still valid. If it is, carry it out at
-   * once. Throws only the signal's reason.
+   * Raises the fence, reads all members again and checks whether the plan is still valid. If it is, the caller must
+   * start the copy at once. Throws only the signal's reason.
    */
   async confirm(
     intent: RecoveryIntent,
@@ -208,7 +219,10 @@ export class OwnRecovery {
     };
   }
 
-  /** Whether our own replica with the status `own` is hollow, according to its peers. Only all of them can clear one that `isAccused`. */
+  /**
+   * Whether our own replica, with the status `own`, is hollow according to its peers. If the replica is already suspect
+   * (`isAccused`), it counts as `Whole` only when all peers have responded. Otherwise one response is enough.
+   */
   async hollowness(own: ReplicaStatus, isAccused: boolean, signal: AbortSignal): Promise<Hollowness> {
     const { ownId, peers, baseline } = this.options;
     const observation = new Map(await this.reader.read(signal));
@@ -225,13 +239,18 @@ export class OwnRecovery {
     const judged = replicas.find(({ id }) => id === ownId);
     if (judged?.state === 'Hollow') return { kind: 'Hollow', message: judged.message };
     const statuses = [...observation.keys()].flatMap((id) => this.reader.statusOf(id) ?? []);
-    // Only the baseline tells a replica that lags from one that went back further than the survivor.
+    // A rescue has marked a peer's `peer_horizon_lsn` as invalid, so that LSN cannot reveal a hollow replica. If our
+    // WAL ends before that peer's commit position, our replica may merely lag, or may have lost commits that the rescue
+    // has kept. Only the baseline could tell which, so without a baseline the replica counts as hollow.
     if (baseline === undefined && statuses.some((peer) => isVoided(peer) && peer.commitLsn > own.flushLsn))
       return { kind: 'Hollow', message: 'it may lack commits that a rescue has kept' };
     return isHeard ? { kind: 'Whole' } : { kind: 'Unknown' };
   }
 
-  /** Undefined when the storage controller keeps the timeline elsewhere, or not at all. */
+  /**
+   * Plans the recovery. Undefined if the storage controller assigns the timeline only to other safekeepers, or says
+   * that it was deleted.
+   */
   private async plan(observation: Observation, question: Question, signal: AbortSignal): Promise<Planned | undefined> {
     const { readOwnership, ownId } = this.options;
     const ownership = await readOwnership(question, signal);
@@ -243,19 +262,23 @@ export class OwnRecovery {
       processes: new Map([[ownId, OWN_PROCESS]]),
       ownership: ownership === 'NotConfigured' ? ownership : new Map(isUnplaced ? [] : [[ownId, ownership]]),
     };
-    // Only a plan that leads to a copy asks for evidence.
+    // If the storage controller was not asked for the timeline's members yet (`isUnplaced`), read no evidence. A plan
+    // asks for evidence only if it leads to a copy. In that case, ask for the members and plan again.
     const planned = await this.engine.decide(this.planInput(observation, evidence), signal, () => !isUnplaced);
     return isUnplaced && planned.plan.kind === 'Inspect' ? await this.plan(observation, 'Placement', signal) : planned;
   }
 
-  /** Returns why it has failed, if so. */
+  /**
+   * Tests on each given replica whether its compute is alive, and remembers the results. Returns the first error, if
+   * any test could not be made.
+   */
   private async probe(probes: readonly Probe[], signal: AbortSignal): Promise<string | undefined> {
     const { peers, timeline, clock, acceptedLoss } = this.options;
     const place = async ({ id, ...probe }: Probe) => {
       const peer = peers.get(id);
       assert(peer !== undefined, 'a witness is a peer');
       const isHeard = await probeCompute(peer.client, timeline, probe, clock, signal).catch((error: unknown) => {
-        // A person has accepted that the compute may be dead.
+        // If a person has accepted a loss, a failed test does not hold up the recovery. It counts as no sign of life.
         if (acceptedLoss !== undefined) return false;
         throw error;
       });
@@ -287,7 +310,11 @@ export class OwnRecovery {
     };
   }
 
-  /** Gives up a wait that lasts too long, unless the rules end it themselves. */
+  /**
+   * Adds the timeout to a wait, and returns `Refused` once the timeout has passed or waiting no longer helps. Two waits
+   * get no timeout, because the rules of recovery end them: the grace period, and the wait for a compute that may be
+   * fenced.
+   */
   private limit({ reason, message, untilMs, isStalled }: OpenWait): OwnDecision {
     const { clock, fencing } = this.options;
     const nowMs = clock.monotonicMs();
@@ -298,7 +325,8 @@ export class OwnRecovery {
     this.waitingSinceMs ??= nowMs;
     const giveUpMs = this.waitingSinceMs + this.unknownTimeoutMs;
     if (nowMs >= giveUpMs || isStalled) return { kind: 'Refused', reason, message };
-    // A short wait must not be over before its second read.
+    // With a short timeout, read the members more often, so that the wait does not end before they were read a second
+    // time.
     const recheckMs = Math.min(RECHECK_MS, Math.max(RECHECK_MIN_MS, this.options.unknownTimeoutMs / 10));
     return { kind: 'Wait', reason, message, untilMs: Math.min(untilMs, nowMs + recheckMs, giveUpMs) };
   }

@@ -7,14 +7,17 @@ import type { RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import { readReplicas, type ReplicaSource } from './access/read-replicas.ts';
 
-/** A member whose term is raised. */
+/** Access to the members of the timeline whose terms a fence raises. */
 export interface FenceTarget {
   readonly timeline: TenantTimelineId;
   readonly source: ReplicaSource & { readonly clock: Pick<Clock, 'monotonicMs' | 'sleep'> };
   readonly clientOf: (id: SafekeeperId) => Pick<SafekeeperClient, 'termBump' | 'checkpoint'> | undefined;
 }
 
-/** `Election`: no term was raised, because a compute is being elected. */
+/**
+ * The result of an attempt to raise a fence. `Election` means that no term was raised, because a compute is being
+ * elected.
+ */
 export type RaisedFence =
   | {
       readonly kind: 'Raised';
@@ -31,8 +34,8 @@ type Raising = Pick<RecoveryIntent, 'fence' | 'raised' | 'duringElection'> &
 const READ_INTERVAL_MS = 100;
 
 /**
- * Reads the members until a fence would not leave commits waiting for a lagging witness, for 15 seconds at most. Returns
- * the last read. Throws only the signal's reason.
+ * Waits for a lagging witness to catch up, for at most 15 seconds, because a fence during the lag would stall commits.
+ * Returns the last read of the members. Throws only the signal's reason.
  */
 export async function letCatchUp(
   intent: Pick<RecoveryIntent, 'fence' | 'raised' | 'witnesses' | 'members'>,
@@ -54,9 +57,12 @@ export async function letCatchUp(
 }
 
 /**
- * Raises all members at once to the fence's term. Members that have it are left alone, so repeating this interrupts
- * nobody. A donor persists its state with a new term, or on request, because a copy is made from its disk.
- * `reads` must have been taken just now. `confirmIntent` decides whether enough were raised. Throws only the signal's reason.
+ * Raises the terms of the members in `raised` to the fence's term, in parallel. Members that already have that term are
+ * left alone, so a repeated call interrupts no compute. A copy is made from the donor's disk, so the donor has to
+ * persist its state. A new term makes it do that; if it already has the term, it is asked for a checkpoint.
+ *
+ * `reads` must have been taken just now. Failed requests are ignored here, because `confirmIntent` checks later whether
+ * enough members were raised. Throws only the signal's reason.
  */
 export async function raiseFence(
   { fence, raised, duringElection, donor, witnesses = raised }: Raising,
@@ -67,8 +73,8 @@ export async function raiseFence(
   const before = answeredOf(reads);
   const isRaised = (id: SafekeeperId) => before.some((each) => each.id === id && each.status.term >= fence.term);
   const lower = raised.filter((id) => !isRaised(id));
-  // Look for an election on the same replicas as the plan did. Only the plan's wait has a deadline, so an election that the plan cannot see
-  // would hold the fence back for ever.
+  // Look for an election only on the witnesses, as the plan does. The plan stops waiting for an election after a
+  // timeout, but this check has none. So an election that only this check could see would hold the fence back for ever.
   const watched = before.filter(({ id }) => witnesses.includes(id));
   if (lower.length > 0 && !duringElection && isElectionUnderWay(watched)) return { kind: 'Election' };
   const raise = async (id: SafekeeperId) => await clientOf(id)?.termBump(timeline, fence.term, signal);
@@ -85,7 +91,10 @@ export async function raiseFence(
   };
 }
 
-/** Resolves when a copy may begin, after at most 10 seconds. Idle timelines are not read. */
+/**
+ * Waits for the election that the fence causes, because that election would break a running copy. The wait takes at
+ * most 10 seconds, and is skipped if no compute was connected.
+ */
 export async function letSettle(
   intent: Pick<RecoveryIntent, 'fence' | 'raised' | 'members'>,
   { atMs, wasConnected, interrupts }: Extract<RaisedFence, { kind: 'Raised' }>,

@@ -9,23 +9,26 @@ const PAGE_HEADER_BYTES = 40n;
 /** The last bytes of a segment, which show that its file has its full length. */
 const SEGMENT_TAIL_BYTES = 8n;
 
-/** About as many are read in a second. */
+/** About how many samples `samplesOfTurn` returns at most. Reading that many takes about a second. */
 const TURN_SAMPLES_MAX = 100;
 
 /** A few bytes of one segment. */
 export interface WalSample extends WalRange {
   readonly segment: SegmentNumber;
-  /** Whether the range may be all zeros: a record that ends a segment early is followed by zeros. */
+  /**
+   * Whether an intact segment may have only zeros in this range. That is so at the end of a segment, because a WAL
+   * switch record ends a segment early, and zeros follow it.
+   */
   readonly mayBeZeros: boolean;
 }
 
 /**
- * Small ranges that are only readable when every segment exists that was not uploaded: the first and the last bytes of
- * each. A small timeline needs one or two; without such segments there are none.
+ * The first and the last bytes of each segment that is not uploaded yet. A safekeeper can read all these ranges only if
+ * all those segments are on its disk. A small timeline has one or two samples, and a fully uploaded timeline has none.
  */
 export function walSamples(placement: WalPlacement): WalSample[] {
   const { backupLsn, localStartLsn, timelineStartLsn, removedBeforeLsn, flushLsn, walSegmentSize } = placement;
-  // Everything before it is also stored elsewhere, or no longer needed.
+  // Sample only the WAL after `start`. Earlier WAL is also stored elsewhere, or is no longer needed.
   const start = [backupLsn, localStartLsn, timelineStartLsn].reduce(maxLsn, removedBeforeLsn);
   if (flushLsn <= start) return [];
   const first = segmentNumber(start, walSegmentSize);
@@ -34,19 +37,23 @@ export function walSamples(placement: WalPlacement): WalSample[] {
     const begin = maxLsn(start, segmentStart(segment, walSegmentSize));
     const end = minLsn(flushLsn, segmentStart((segment + 1n) as SegmentNumber, walSegmentSize));
     const isFull = end % BigInt(walSegmentSize) === 0n;
-    // Includes a page header, because the rest of a split record may begin with many zeros.
+    // Extend the first sample over a page header, which is never all zeros. The segment's first bytes alone might be
+    // zeros even if they are intact, because they may continue a record from the previous segment.
     const headEnd = minLsn(end, lsn(pageStart(begin + PAGE_BYTES - 1n) + PAGE_HEADER_BYTES));
     const tailStart = maxLsn(begin, isFull ? lsn(end - SEGMENT_TAIL_BYTES) : pageStart(end - 1n));
     const sample = (from: Lsn, until: Lsn): WalSample => {
       return { segment, from, until, mayBeZeros: until % BigInt(walSegmentSize) === 0n };
     };
-    // One request for both costs less than two, unless they are far apart.
+    // If the first and the last bytes are close together, read them as one range, which costs less than two requests.
     const isShort = tailStart <= headEnd + PAGE_BYTES;
     return isShort ? [sample(begin, end)] : [sample(begin, headEnd), sample(tailStart, end)];
   });
 }
 
-/** The samples of every n-th segment, of the next ones in the next turn, and of the last segment. */
+/**
+ * Picks the samples of the last segment and of every n-th segment. Each `turn` picks other segments, so that n
+ * consecutive turns cover all of them.
+ */
 export function samplesOfTurn(samples: readonly WalSample[], turn: number): WalSample[] {
   const stride = BigInt(Math.max(1, Math.ceil(samples.length / TURN_SAMPLES_MAX)));
   const last = samples.at(-1)?.segment;

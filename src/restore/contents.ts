@@ -20,7 +20,7 @@ import {
 } from '../domain/ids.ts';
 import { CONTROL_FILE_NAME } from '../safekeeper/control-file/control-file-codec.ts';
 
-/** Entries that a data directory may have and still count as empty. */
+/** Files and directories that a data directory may contain and still count as empty. */
 const IGNORED = new Set(['lost+found', TEMP_DIRECTORY_NAME, SAFEKEEPER_ID_FILE_NAME, QUARANTINE_DIRECTORY_NAME]);
 /** Files that mark the directory of a safekeeper, a timeline, Postgres or a pageserver. */
 const DATA_MARKERS = new Set([SAFEKEEPER_ID_FILE_NAME, CONTROL_FILE_NAME, 'PG_VERSION', 'pageserver.toml']);
@@ -47,7 +47,7 @@ export type Contents =
   /** An earlier restore was interrupted or incomplete, and has to continue. */
   | { readonly kind: 'Unfinished'; readonly scope: Coverage }
   | { readonly kind: 'Timelines'; readonly count: number }
-  /** There are no timelines, but other data: probably it is the wrong directory. */
+  /** The directory has no timelines, but has other data, so it is probably the wrong directory. */
   | { readonly kind: 'Foreign'; readonly names: readonly string[] };
 
 /** Throws a Failure `DiskFailed` when the directory cannot be read. */
@@ -125,7 +125,8 @@ async function holdsData(
   depth: number,
 ): Promise<boolean> {
   if (DATA_MARKERS.has(name) || parseTenantId(name) !== undefined) return true;
-  // Skip hidden directories: some storage systems show old states of the volume in .snapshot, which nobody can remove.
+  // Skip hidden directories. Some storage systems show old states of the volume in .snapshot, and a user could not
+  // remove those files.
   if (kind !== 'Directory' || depth === 0 || name.startsWith('.')) return false;
   const path = join(parent, name);
   // Ignore a directory that cannot be read, because a provisioner may have created it for root alone.

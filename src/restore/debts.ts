@@ -67,14 +67,19 @@ export class Debts {
     if (outcome.kind === 'NotOurs' && debt.own === 'Sealed') this.released.push(debt.id);
   }
 
-  /** Whether the replica that was on the disk is still in its place when the safekeeper starts. */
+  /**
+   * Whether the safekeeper will start with the replica that was on the disk before, because that replica was not
+   * replaced and needs no seal.
+   */
   stays(id: TenantTimelineId, circumstances: Circumstances): boolean {
     const key = formatTenantTimelineId(id);
     const debt = this.open.get(key);
     return !this.restored.has(key) && (debt === undefined || !mustSeal(debt, circumstances));
   }
 
-  /** Marks the replica as unfit, so that it is sealed before the start, whatever was known of it before. */
+  /**
+   * Marks the replica as unfit, so that it is sealed before the start. This overrides any earlier state of the debt.
+   */
   condemn(id: TenantTimelineId, why: string): void {
     this.open.set(formatTenantTimelineId(id), { ...NOT_TRIED, id, own: 'Unfit', hasGeneration: undefined, why });
   }
@@ -84,14 +89,18 @@ export class Debts {
     return [...this.open.values()].filter((debt) => debt.own !== 'Sealed' && mustSeal(debt, circumstances)).length;
   }
 
-  /** How many timelines the start should wait for, in a setup where nothing would replace their seals later. */
+  /**
+   * How many timelines `restore` should keep trying to copy before the safekeeper starts. This matters if no operator
+   * would replace their seals later. `holderCount` is the number of peers that have any timelines.
+   */
   countAwaited(holderCount: number, { timelines }: Told): number {
     return [...this.open].filter(([key, debt]) => isWorthWaiting(debt, holderCount, timelines.has(key))).length;
   }
 
   /**
-   * Why debts are left. Of several reasons it reports the one that stopped the whole run, or else one that holds up a rescue, or
-   * else one that a retry does not remove, or else the first.
+   * Why some timelines are still incomplete. Only one reason is reported, in this order of preference: the reason that
+   * stopped the whole run, unreadable remote storage (which holds up a rescue), a reason that no retry would remove, or
+   * any other.
    */
   failure(stopped: Stop | undefined): RestoreFailure | undefined {
     const all = [...this.open.values()];

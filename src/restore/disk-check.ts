@@ -54,7 +54,8 @@ export async function checkDisk(
   const faults: Faults = new Map();
   const safekeeperId = await readSafekeeperId(files, dataDirectory, undefined).catch(() => undefined);
   const check = checkerFor({ files, safekeeperId, isThorough: checkTimeoutMs === Infinity, hasTime, signal });
-  // Each start begins the check at another timeline, so that a large disk is covered over time.
+  // The time may run out before all replicas are checked. So begin at another timeline at each start, which covers a
+  // large disk over several starts.
   const first = Math.floor(clock.wallTimeMs()) % ids.length;
   const open = new Set([...ids.slice(first), ...ids.slice(0, first)]);
   for (const depth of DEPTHS) {
@@ -85,7 +86,7 @@ export async function checkDisk(
   return faults;
 }
 
-/** Whether the replica in a directory has all its committed records, however long it takes to read them. */
+/** Whether the replica in a directory has all its committed records. This check has no time limit. */
 export async function isIntact(
   files: FileSystem,
   id: TenantTimelineId,

@@ -39,9 +39,12 @@ type Options = Pick<
 
 type Identified = Options & { readonly ownId: SafekeeperId };
 
-/** What one request to each peer shows about a disk that has timelines. */
+/**
+ * The result of the *first look*, in which `restore` compares the timelines on its disk with each peer's list of
+ * timelines.
+ */
 export interface FirstLook {
-  /** Replicas that were set aside, because their timelines have moved to other safekeepers. */
+  /** How many replicas were moved to quarantine, because their timelines have moved to other safekeepers. */
   readonly departedCount: number;
   /** `onDisk`: the timelines that had a directory. `heardUrls`: the peers that have listed their timelines. */
   readonly onDisk: readonly TenantTimelineId[];
@@ -151,7 +154,7 @@ function addReport(known: Report | undefined, peer: SafekeeperId, activity: Time
   };
 }
 
-/** All timelines that a peer reports. */
+/** Asks all peers for their timelines, and merges the responses into one report for each timeline. */
 async function readPeers(
   options: Identified,
   ids: readonly TenantTimelineId[],
@@ -210,11 +213,14 @@ interface Heard {
 }
 
 /**
- * Waits until the check can go on without the unreachable peers. One silent peer can be left out: a change of members begins with
- * a configuration that a majority of the old members has, so another peer would show it. But if a change that removes this
- * safekeeper is under way, only the silent peer may know that it has ended, so the wait goes on. The wait also applies to a disk
- * without membership configurations, because an imported timeline gets its first one when a storage controller moves it.
- * Meanwhile, this function answers peers that are starting and ask the same question.
+ * Waits until the first look can go on without the unreachable peers. A single unreachable peer can be left out: a
+ * change of members begins with a configuration that a majority of the old members has, so another peer would report
+ * the change. But if a change that removes this safekeeper is under way, only the unreachable peer may know that the
+ * change has ended, so the wait goes on.
+ *
+ * A disk without membership configurations waits too, because an imported timeline gets its first configuration when a
+ * storage controller moves it. During the wait, this function answers peers that are also starting and ask for this
+ * disk's configurations.
  */
 async function awaitEnough(
   options: Identified,
@@ -257,7 +263,8 @@ async function askController(
   using timeout = startDeadline(TIMEOUT_MS, "the storage controller's responses", signal);
   try {
     await mapBounded(ids, LOCATE_CONCURRENCY, async (id) => {
-      // Skip seals. They are no replicas, and the storage controller answers only ten requests a second for each tenant.
+      // Skip a timeline without a readable control file, such as a sealed one. It has no replica to judge, and the
+      // storage controller answers only ten requests a second for each tenant.
       if ((await own.membershipOf(id)) === undefined) return;
       const placement = await storageController.locate(id, timeout.signal);
       // Ignore generation 1. The controller also gives it to imported timelines, whichever safekeepers really have them.

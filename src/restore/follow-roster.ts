@@ -28,14 +28,14 @@ export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand'
     StoppedSafekeeper,
     'contents' | 'readId' | 'timelineIds' | 'markFinished' | 'isOrdered' | 'removeOrder'
   >;
-  /** The pod's annotation as it is now; empty without one. */
+  /** Reads the current text of the pod's roster annotation. The text is empty if the pod has no roster. */
   readonly readAnnotation: () => Promise<string>;
   readonly readLedger: () => Promise<LedgerFiles>;
   /** This pod's namespace, name and IP address, as far as the container knows them. */
   readonly address: RosterAddress;
   /** `--id`, for a pod that the operator does not know. */
   readonly id: SafekeeperId | undefined;
-  /** Whether `--peer` can stand in for a roster. */
+  /** Whether the command line names peers with `--peer`. Those peers can be used in place of a roster. */
   readonly hasPeerFlags: boolean;
   readonly connect: (placement: Placement) => Promise<HttpClient>;
   readonly restore: (placement: Placement, signal: AbortSignal) => Promise<RestoreResult>;
@@ -45,7 +45,10 @@ export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand'
 
 interface Options extends FollowRosterOptions {
   readonly ledger: MountedLedger;
-  /** The monotonic time from which peers are reached by their DNS names, if the operator has not confirmed their addresses. */
+  /**
+   * The monotonic time at which `restore` stops waiting for the operator to update an outdated roster. From then on it
+   * reaches the peers by their DNS names.
+   */
   readonly usesNamesFromMs: number;
 }
 
@@ -106,7 +109,8 @@ async function checkUsedDisk(
     } catch (error) {
       const reason = error instanceof Failure ? error.reason : undefined;
       if (signal.aborted || DISK_REASONS.has(reason)) throw error;
-      // The previous pod of a Deployment still runs on this very disk.
+      // Another process has locked the disk, such as the previous pod of a Deployment. A check without peers would fail
+      // too.
       if (reason === 'DataDirectoryLocked') break;
       options.onProblem(describeError(error));
     }
@@ -183,7 +187,8 @@ async function probe(http: HttpClient, peer: RosterPeer, isNew: boolean, stop: A
  */
 async function restoreUntilChange(options: Options, roster: Roster | undefined, stop: AbortSignal, isUsed = false) {
   const ended = new AbortController();
-  // Only changes of these fields interrupt the restore. A pod that is merely being added is no reason to begin a long copy again.
+  // Only changes of these fields interrupt the restore. A new pod that `restore` need not wait for is no reason to
+  // begin a long copy again.
   const significant = (each: Roster | undefined) => [
     each?.id,
     each?.memberSets,
@@ -200,7 +205,8 @@ async function restoreUntilChange(options: Options, roster: Roster | undefined, 
   try {
     const result = await options.restore(await place(options, roster), AbortSignal.any([stop, ended.signal]));
     const isCut = result.kind === 'Done' && result.summary.stopped !== undefined && result.summary.starts === undefined;
-    // On a used disk an interrupted run may have skipped the seals, whatever its summary says.
+    // If the disk already had timelines, always repeat an interrupted run. That run may have ended before it wrote the
+    // seals, and its summary does not show that.
     return (isCut || isUsed) && ended.signal.aborted ? undefined : result;
   } catch (error) {
     if (ended.signal.aborted) return undefined;
@@ -232,8 +238,8 @@ async function withLedger(options: Options, roster: Roster) {
 }
 
 /**
- * The placement for a pod without a usable roster, such as one that was created while no operator ran. Its peers come from the
- * flags, and its baselines from the ledger.
+ * The options for a pod without a usable roster, such as a pod that was created while no operator ran. The peers come
+ * from the flags, and the baselines from the ledger.
  */
 async function placeByFlags(options: Options): Promise<Placement> {
   const unused = parseRoster(await options.readAnnotation());

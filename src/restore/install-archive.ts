@@ -23,7 +23,7 @@ import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 export interface InstallArchiveOptions extends StageOptions {
   /** Recovery of the archive's timeline for the safekeeper of the data directory. */
   readonly recovery: Pick<OwnRecovery, 'decide' | 'confirm'>;
-  /** Called before each round of reads. */
+  /** Called each time before the peers are read for a decision. */
   readonly beforeRound: (signal: AbortSignal) => Promise<void>;
   /** Called with the reason of a wait, and with undefined when the wait is over. */
   readonly onWait: (message: string | undefined) => void;
@@ -50,10 +50,12 @@ interface AllLost {
 const ALL_LOST_HINT = 'If nothing newer than this archive is left, install it with --all-lost.';
 
 /**
- * Installs an archive as a replica; the caller holds the pid lock of the data directory. The archive is unpacked while the peers
- * are being read. The archive is accepted in place of a copy from the most advanced peer if its log does not end before that
- * peer's. It needs the same fence as that copy, and gets the same configuration. Throws what prevents unpacking or installing, or
- * the signal's reason.
+ * Installs an archive as a replica. The archive takes the place of a copy from the most advanced peer. So it is
+ * accepted only if its WAL does not end before that peer's WAL, and it needs the same fence and gets the same
+ * membership configuration as that copy would. The archive is unpacked while the peers are being read.
+ *
+ * The caller holds the pid lock of the data directory. Throws the errors of unpacking and installing, or the signal's
+ * reason.
  */
 export async function installArchive(
   map: TimelineMap,
@@ -115,7 +117,9 @@ async function stageWhileAsking(
   throw stop.signal.reason;
 }
 
-/** Reads the peers until the rules allow or refuse the replica. */
+/**
+ * Reads the peers repeatedly, until the rules of recovery either allow a new replica on this safekeeper or refuse it.
+ */
 async function untilAct(
   { recovery, beforeRound, onWait, acceptsAllLost, clock }: InstallArchiveOptions,
   signal: AbortSignal,
@@ -205,9 +209,9 @@ function refused(message: string): Refusal {
 }
 
 /**
- * Asks the peers for their ids until all have responded. Each peer also gets one request that needs a token valid for all
- * timelines. So a wrong token fails at once, instead of causing a useless wait. Throws a Failure `CredentialsInvalid` or
- * `SafekeeperIdConflict`.
+ * Returns a function that asks the peers whose ids are still unknown for their ids. Each new peer also gets one request
+ * that needs a token for all timelines, so that a wrong token fails at once, instead of causing a useless wait. The
+ * function throws a Failure `CredentialsInvalid` or `SafekeeperIdConflict`.
  */
 export function introduceTo(peers: Peers): (signal: AbortSignal) => Promise<void> {
   const trusted = new Set<SafekeeperId>();

@@ -9,23 +9,21 @@ import type { TimelineActivity } from '../safekeeper/http-api/activity.ts';
 
 /** A timeline that may belong in the data directory. */
 export interface KnownTimeline extends TenantTimelineId {
-  /** Sorted by id. */
+  /** The peers that list the timeline, sorted by id. */
   readonly listedBy: readonly SafekeeperId[];
   /**
    * Whether the timeline is explicitly wanted here: a person's or the storage controller's list names it, or its replica needs a
    * repair.
    */
   readonly isNamed: boolean;
-  /**
-   * The furthest WAL that a peer reports, and the LSN that it knows all members to have; 0 when no peer reports any.
-   */
+  /** The highest `flush_lsn` and the highest `peer_horizon_lsn` that any peer reports; 0 if no peer reports them. */
   readonly flushLsn: Lsn;
   readonly peerHorizonLsn: Lsn;
-  /** WAL to copy: the most that a peer reports, or 0. */
+  /** How much WAL has to be copied: the largest amount that any peer reports, or 0. */
   readonly walBytes: number;
   /**
-   * Whether at least one peer has the timeline, and each such peer has reported its positions and computes. Its status then need
-   * not be read.
+   * Whether at least one peer has the timeline, and each such peer has reported the timeline's LSNs and computes. The
+   * check for a hollow replica can then usually do without a request for the timeline's status.
    */
   readonly isReported: boolean;
   /**
@@ -34,8 +32,8 @@ export interface KnownTimeline extends TenantTimelineId {
    */
   readonly hasGeneration: boolean | undefined;
   /**
-   * Whether the peers that have the timeline all have the same WAL, or all have a compute. None of their replicas is then merely
-   * left over from a move.
+   * Whether the peers' replicas all end at the same LSN, or all have a connected compute. If so, none of them is merely
+   * left over from a move of the timeline to other safekeepers.
    */
   readonly isInStep?: boolean;
 }
@@ -57,7 +55,7 @@ export interface InventoryOptions {
   readonly source: TimelineSource;
   readonly peers: Peers;
   readonly ownId: SafekeeperId;
-  /** Whether a peer that does not respond has a disk. A peer without a disk has no timelines. */
+  /** Whether an unreachable peer has a disk. A peer without a disk has no timelines, so its list is not waited for. */
   readonly hasDisk?: ((url: string, signal: AbortSignal) => Promise<boolean>) | undefined;
 }
 
@@ -124,7 +122,10 @@ export class Inventory {
     return true;
   }
 
-  /** Describes a timeline that this safekeeper should have, whether or not a peer lists it. Later scans do not return it again. */
+  /**
+   * Returns what the peers have reported about a timeline that this safekeeper should have, even if no peer lists it.
+   * Later scans do not return that timeline again.
+   */
   claim({ tenantId, timelineId }: TenantTimelineId): KnownTimeline {
     return this.describe({ tenantId, timelineId }).known;
   }
@@ -135,9 +136,10 @@ export class Inventory {
   }
 
   /**
-   * Asks all peers that have not responded yet, at once. Returns new timelines without those that are known to belong
-   * elsewhere: first those with a connected compute, then by the last write. Throws the signal's reason, a Failure
-   * `SafekeeperIdConflict`, or `CredentialsInvalid` when every peer refuses the token.
+   * Asks all peers that have not responded yet for their timelines, in parallel. Returns the timelines that no earlier
+   * scan has returned, except those that are known to belong on other safekeepers. Timelines with a connected compute
+   * come first, and then the most recently written ones. Throws the signal's reason, a Failure `SafekeeperIdConflict`,
+   * or `CredentialsInvalid` when every peer refuses the token.
    */
   async scan(signal: AbortSignal): Promise<readonly KnownTimeline[]> {
     const { peers } = this.options;
@@ -200,7 +202,9 @@ export class Inventory {
       const key = formatTenantTimelineId({ tenantId, timelineId });
       if (this.handedOut.has(key) || (source.kind === 'Peers' && source.only?.has(key) === false)) continue;
       const activities = views.flatMap((view) => view.activity.get(key) ?? []);
-      // The configuration of the highest generation decides, so the timeline's status need not be read.
+      // The newest membership configuration says whether the timeline belongs here. If every peer that has the timeline
+      // has reported its configuration, a timeline of other safekeepers can be left out without a request for its
+      // status.
       const newest = activities.length === this.whoHas(key).length ? newestOf(activities) : undefined;
       const isOfOthers = newest !== undefined && newest.generation > 0 && !newest.isOurs;
       if (isOfOthers && source.kind === 'Peers' && source.only === undefined) others.add(key);
@@ -296,7 +300,7 @@ function furthest(activities: readonly Activity[]): Pick<KnownTimeline, 'flushLs
   };
 }
 
-/** Wall time of the last write in ms; infinite while a compute is connected. */
+/** The wall time in ms of the timeline's last write. A timeline with a connected compute gets the highest value. */
 function recency(activities: readonly Activity[]): number {
   return Math.max(
     0,

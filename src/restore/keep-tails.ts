@@ -17,9 +17,10 @@ const CONCURRENCY = 8;
 const TAILS_TIMEOUT_MS = 3_000;
 
 /**
- * Copies each tail to quarantine that no peer knows to be committed, because a compute may truncate it ("The last copy stays" in
- * docs/internals/starts.md). `ids` are the replicas that the safekeeper starts with. Returns those that must be sealed, because a
- * peer has other WAL in place of their tail, and the tail could not be copied. Throws only the signal's reason.
+ * Copies each tail to quarantine, unless a peer knows that the tail is committed. A compute may truncate any other tail
+ * ("The last copy stays" in docs/internals/starts.md). `ids` are the replicas that the safekeeper starts with. Returns
+ * the replicas that must be sealed, because a peer has other WAL in place of their tail, and the tail could not be
+ * copied. Throws only the signal's reason.
  */
 export async function keepTails(
   options: Options,
@@ -45,8 +46,8 @@ export async function keepTails(
       return [tail];
     }
   }).then((all) => all.flat());
-  // A *spare* is the copy of an unconfirmed tail. One from an earlier start is still needed if the tail is unchanged, or could
-  // not be copied now.
+  // A *spare* is the copy of a tail that no peer could confirm. A spare from an earlier start is still needed if the
+  // tail is unchanged and still unconfirmed, or if the replica's tail could not be copied now.
   const needed = new Set(endangered.filter(({ state }) => state === 'Unconfirmed').map(keyOf));
   const failed = new Set(uncopied.map(({ id }) => formatTenantTimelineId(id)));
   for (const spare of spares)

@@ -43,7 +43,10 @@ export interface RestoreSummary {
   readonly onDisk: number;
   /** Timelines that were not tried, because the time was up or nothing could be written. */
   readonly untried: number;
-  /** The number of incomplete timelines that keep the safekeeper from starting, unless they are sealed. */
+  /**
+   * How many incomplete timelines are worth delaying the safekeeper's start for. 0 once the start has been prepared,
+   * and the seals are written.
+   */
   readonly keepingFromStart: number;
   /** Timelines that are sealed, if any. */
   readonly sealed?: number;
@@ -56,7 +59,7 @@ export interface RestoreSummary {
   /** Bytes of files that were copied. */
   readonly bytes: number;
   readonly durationMs: number;
-  /** Replicas on this disk whose timelines have moved to other safekeepers: they are in quarantine. */
+  /** How many replicas were moved to quarantine, because their timelines have moved to other safekeepers. */
   readonly departed?: number;
   /** The first missing timelines, at most {@link LACKING_MAX}. */
   readonly lacking: readonly Lacking[];
@@ -68,8 +71,10 @@ export interface RestoreSummary {
    */
   readonly leavesMark?: true;
   /**
-   * Why the safekeeper starts although timelines are missing: `LeftToOperator`, the operator can restore them; `Ordered`, a
-   * person has ordered the start; `Unrepaired`, the disk was in use, and its other timelines need the safekeeper.
+   * Why the safekeeper starts although timelines are missing:
+   * - `LeftToOperator`: the operator can restore them later.
+   * - `Ordered`: a person has ordered the start.
+   * - `Unrepaired`: the disk already had timelines, and the intact ones need the safekeeper.
    */
   readonly starts?: 'LeftToOperator' | 'Ordered' | 'Unrepaired';
 }

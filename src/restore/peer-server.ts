@@ -22,7 +22,10 @@ import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 
 const LOOPBACK = /^(127\.[0-9.]+|\[::1\]|localhost)$/;
 
-/** A peer that is either a running safekeeper, or one that is being restored itself. */
+/**
+ * A client for a peer that may be a running safekeeper, or may still be in `restore` itself. It adds a header to each
+ * request, because a peer in `restore` answers only requests with that header.
+ */
 export class RestoringPeerClient extends PeerClient {
   protected override toRequest(call: Call): HttpRequest {
     const request = super.toRequest(call);
@@ -114,10 +117,13 @@ function tlsOf({ tls }: PeerServerAddress): Pick<ListenOptions, 'tls'> {
 }
 
 /**
- * Answers the `restore` of other safekeepers, at the address of our own safekeeper, which does not run yet. It reports the
- * safekeeper's id and the timelines on its disk. So safekeepers that wait for each other learn whether any of them has a
- * timeline. The status of a timeline that this restore has copied is still "not found", so that nobody waits for it. All other
- * requests get 503, as from a safekeeper that is starting.
+ * Answers the `restore` of other safekeepers, at the address of our own safekeeper, which does not run yet. It reports
+ * the safekeeper's id and lists the timelines on its disk. So safekeepers that wait for each other learn whether any of
+ * them has a timeline.
+ *
+ * A request for a timeline's status gets 503, as from a safekeeper that is starting, if the replica was on the disk
+ * before this restore. Any other timeline is "not found" or "deleted", even once this restore has copied it, so that no
+ * peer waits for it. Requests without `RESTORE_HEADER` always get 503.
  */
 export function createListener(map: TimelineMap, isSealed: (id: TenantTimelineId) => boolean): RequestListener {
   const onDisk = () => [...map.list(), ...map.unloaded].map(({ id }) => id);

@@ -15,11 +15,11 @@ import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 /** How many levels of directories in quarantine are searched. A person may have moved a timeline there, or a whole tenant. */
 const LEVELS_MAX = 2;
 
-/** Marks the copy of a replica's tail, which is no whole replica. */
+/** The suffix of a directory in quarantine that holds only the copy of a replica's tail, and not a whole replica. */
 export const TAIL_SUFFIX = '.tail';
 /**
- * Marks the copy of a tail that was made only as a precaution. The next start deletes or keeps that copy, so it is not reported
- * to people.
+ * The suffix of a tail's copy that was made only as a precaution. Such a copy is not reported to people, because a
+ * later start either deletes it or renames it with `TAIL_SUFFIX`.
  */
 export const SPARE_SUFFIX = '.spare';
 
@@ -64,7 +64,10 @@ export async function replaceDirectory(
   return path.slice(0, -REPLACING_SUFFIX.length);
 }
 
-/** Ends interrupted replacements, so that each of their timelines has its old replica or its new one. */
+/**
+ * Finishes or undoes each replacement of a replica that a crash has interrupted. Afterwards each of those timelines has
+ * either its new replica or its old one.
+ */
 export async function settleReplacements(files: FileSystem, dataDirectory: string): Promise<void> {
   const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
   await explainDiskFailures('an interrupted repair cannot be undone', async () => {
@@ -78,7 +81,7 @@ async function settle(files: FileSystem, dataDirectory: string, path: string): P
   if (tenant === undefined || timeline === undefined) return;
   const live = join(dataDirectory, tenant, timeline);
   await ensureDirectory(files, dirname(live));
-  // The new replica must be durable before the mark is removed.
+  // The new replica must be durable before the old one loses its `REPLACING_SUFFIX`.
   await files.syncDirectory(dirname(live));
   if ((await files.status(live)) === undefined) await moveDirectory(files, path, live, dirname(live));
   else if (await isSeal(files, path)) await files.remove(path);
@@ -107,9 +110,10 @@ export async function moveToQuarantine(
 }
 
 /**
- * The highest terms that replicas in quarantine have voted in, by `tenant/timeline`. The new replicas must not vote in those
- * terms again ("Old votes" in docs/internals/recovery.md). The control files identify the timelines, not the names of
- * directories; unreadable ones are ignored. Throws a Failure `DiskFailed` when a directory cannot be read.
+ * The highest terms that replicas in quarantine have voted in, by `tenant/timeline`. The new replicas must not vote in
+ * those terms again ("Old votes" in docs/internals/recovery.md). A replica's timeline is taken from its control file,
+ * not from the name of its directory. Unreadable control files are ignored. Throws a Failure `DiskFailed` when a
+ * directory cannot be read.
  */
 export async function readQuarantinedTerms(files: FileSystem, dataDirectory: string): Promise<Map<string, Term>> {
   const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);

@@ -21,7 +21,10 @@ export interface RecordCheckOptions {
   readonly signal: AbortSignal;
 }
 
-/** What `inspect --deep` finds in a replica, as far as there is time. Throws errors of reading its WAL. */
+/**
+ * Checks a replica as `inspect --deep` does, and returns the findings. If the time runs out, only the WAL that was read
+ * until then is judged. Throws if the WAL cannot be read.
+ */
 export async function inspectInTime(options: RecordCheckOptions): Promise<readonly TimelineFinding[]> {
   const { id, files, directory, safekeeperId, buffers, hasTime, signal } = options;
   const timeIsUp = new Failure('DeadlineExceeded', 'the check of the WAL records has run out of time');

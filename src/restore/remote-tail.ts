@@ -71,8 +71,10 @@ export async function findRemoteTail(
   const startLsn = ranges.find((range) => range.fromLsn <= fromLsn && fromLsn <= range.toLsn)?.fromLsn ?? fromLsn;
   const uploaded = { fromLsn, toLsn, walSegmentSize: SEGMENT_BYTES, partial: undefined };
   const wholeOnes = new UploadedObjects(storage, id, uploaded, signal);
-  // Other bytes at the stored fingerprint count only if valid records lead from the seed past the fingerprint. Otherwise the usable WAL
-  // ends earlier anyway, for example where an old history's segment follows segments that the known history has overwritten.
+  // Whether remote storage has another history than the baseline, judged by the baseline's fingerprint. A mismatch
+  // counts only if valid records lead from the seed to the end of the fingerprint's WAL. Otherwise the usable WAL ends
+  // before that point anyway. That happens, for example, if the baseline's history has overwritten the first segments,
+  // and a segment of an old history follows them.
   const isOtherHistory = async (objects: UploadedObjects, endLsn: Lsn) => {
     const known = fingerprintToMatch(baseline, seed.lsn, { startLsn, endLsn });
     if (known === undefined || !(await differsFrom(known, objects))) return false;
@@ -106,8 +108,9 @@ async function tailOf(storage: RemoteStorage, endLsn: Lsn, partial: UploadedObje
 }
 
 /**
- * Whether a segment was uploaded before the timeline began again. Its term does not always show that, because terms may start
- * over too. But in the first segment of the new replicas, everything before their start is zero, except for page headers.
+ * Whether a segment belongs to an old history: it was uploaded before the timeline began again on new replicas, as in a
+ * rescue. The segment's term does not always show that, because terms may start over too. But the bytes do: in the
+ * first segment of the new replicas, everything before their start LSN is zero, except for page headers.
  */
 async function isFromBefore(objects: UploadedObjects, segmentLsn: Lsn, baseline: Baseline | undefined) {
   if (baseline === undefined || (baseline.rescue ?? baseline.replacedBytes) === undefined) return false;

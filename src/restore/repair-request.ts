@@ -42,8 +42,9 @@ export interface RepairRequest extends AsyncDisposable {
 }
 
 /**
- * Finds out what is left to do of a requested repair. Disposing of the result notes on the disk what `debts` shows as restored. A request
- * without an id, such as one from the command line, is carried out at every start.
+ * Finds the timelines of a requested repair that no earlier start has repaired. When the result is disposed, the
+ * timelines that `debts` shows as restored are noted on the disk. A request without an id, such as one from the command
+ * line, is carried out at every start.
  */
 export async function openRepairRequest(
   { repair = [], repairId }: Pick<RestoreOptions, 'repair' | 'repairId'>,

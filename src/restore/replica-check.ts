@@ -45,7 +45,11 @@ export class ReplicaCheck {
     this.options = options;
   }
 
-  /** Throws errors of reading, and a Failure for an unknown format. */
+  /**
+   * Returns the replica's fault, if any. `Ends` checks the control file and the last committed segment, and whether the
+   * replica is hollow. `Segments` checks the earlier segments. Throws if a file cannot be read, or has an unknown
+   * format.
+   */
   async find(depth: 'Ends' | 'Segments', peers: PeerPositions | undefined): Promise<Fault | undefined> {
     const controlFile = await this.readControlFile();
     if (typeof controlFile === 'string') return { reason: 'ReplicaCorrupt', state: 'Unfit', problem: controlFile };
@@ -99,8 +103,9 @@ export class ReplicaCheck {
   }
 
   /**
-   * Says what is wrong with one segment, if anything. It also looks for zeros in place of the first record, because a safekeeper
-   * creates a deleted segment again, with zeros up to where it goes on writing.
+   * Says what is wrong with one segment, if anything. It also looks for zeros in place of the segment's first record.
+   * If a segment's file was deleted, the safekeeper creates the file again, with zeros up to the position at which it
+   * goes on writing.
    */
   private async probeSegment(controlFile: ControlFile, segment: SegmentNumber): Promise<string | undefined> {
     const { source, buffer } = this.options;
@@ -120,8 +125,8 @@ export class ReplicaCheck {
 }
 
 /**
- * The first finding for which the replica has to be replaced. A finding that only may be damage counts only if `isThorough` is
- * set, because it would otherwise cause a copy at every start.
+ * Returns a fault for the first finding that requires a new copy of the replica. A finding that does not prove damage
+ * counts only if `isThorough` is set, because it would otherwise cause a copy at every start.
  */
 export function faultAmong(findings: readonly TimelineFinding[], isThorough: boolean): Fault | undefined {
   const found = findings.find(

@@ -81,8 +81,9 @@ export async function plantSeed(
 }
 
 /**
- * Creates the seed, or a relay if a probe finds later WAL in remote storage. If remote storage cannot be read, nothing is created, because
- * it may have such WAL.
+ * Creates the seed. With `seed.isProbe`, it first searches remote storage for WAL after the seed's position, and
+ * creates a relay instead if it finds any. If that search fails, nothing is created, because remote storage may have
+ * such WAL.
  */
 async function probeAndPlant(
   { map, own, claimDirectory, findRemoteTail, probes }: RestoreContext,

@@ -49,8 +49,8 @@ export interface RestoreContext {
   /** Limits the copies that one donor sends at once. */
   readonly permitsOf: (donor: SafekeeperId) => Semaphore;
   /**
-   * Fences of timelines that are not restored yet, by `tenant/timeline`. Later runs use them again, because a new one
-   * would interrupt a connected compute.
+   * The fences that were raised for timelines that are not restored yet, by `tenant/timeline`. Later runs reuse them,
+   * because a new fence would interrupt a connected compute.
    */
   readonly fences: Map<string, Fence>;
   /** Highest terms of the replicas in quarantine. */

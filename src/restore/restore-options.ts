@@ -53,7 +53,10 @@ export interface RestoreOptions {
   readonly dataDirectory: string;
   /** Needed only while the data directory has no `safekeeper.id`. */
   readonly safekeeperId: SafekeeperId | undefined;
-  /** With `OnlyIfEmpty`, a safekeeper whose disk has timelines always starts, unless an earlier restore was incomplete. */
+  /**
+   * `OnlyIfEmpty` refills only a disk that is empty, or whose last refill was incomplete. Any other disk is checked and
+   * repaired, and its safekeeper starts even if that fails. `Missing` refills the disk whatever it has.
+   */
   readonly mode: 'OnlyIfEmpty' | 'Missing';
   readonly replaceHollow: boolean;
   /** URLs of all other safekeepers, with scheme, each once. */
@@ -94,7 +97,7 @@ export interface RestoreOptions {
   /** The most timelines that are restored at once: in total, and from one donor. */
   readonly concurrencyMax: number;
   readonly perDonorMax: number;
-  /** Attempts to copy one timeline. */
+  /** The most attempts to copy one timeline. */
   readonly attemptsMax: number;
   /** The timeout for the whole restore. */
   readonly timeoutMs: number;
@@ -105,7 +108,7 @@ export interface RestoreOptions {
   readonly stallTimeoutMs: number;
   /** The limit for the speed of all copies together; undefined for no limit. */
   readonly rate?: RateLimit | undefined;
-  /** Time for checking the replicas on the disk; undefined to read all their records. */
+  /** The time limit for the check of the replicas on the disk. If it is undefined, all their records are read. */
   readonly checkTimeoutMs?: number | undefined;
   /** Timelines whose replicas are replaced, or restored, even if the check of the disk finds no fault in them. */
   readonly repair?: readonly TenantTimelineId[] | undefined;
@@ -122,7 +125,7 @@ export interface RestoreOptions {
   readonly transfers: TransferRegistry;
   readonly tally: Tally;
   readonly clock: Clock;
-  /** Returns letters and digits, different at each call. */
+  /** Returns a random string of letters and digits. */
   readonly random: () => string;
   readonly log: Logger;
 }

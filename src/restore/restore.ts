@@ -117,7 +117,10 @@ async function prepareStart(start: Start, look: FirstLook, circumstances: Circum
   return await debts.seal(own, circumstances, log);
 }
 
-/** Restores the debts, and then any further replica that turns out to be hollow in the meantime. */
+/**
+ * Restores the bad and missing replicas (the debts), and then any further replica that has turned out to be hollow in
+ * the meantime.
+ */
 async function settleAllDebts(
   start: Start,
   look: FirstLook,
@@ -192,8 +195,10 @@ async function findFaults(
 }
 
 /**
- * The timelines whose repair was requested. One restart creates only a limited number of seeds, so a timeline whose rescue needs seeds may
- * be requested without its seed. That timeline is left for the next restart: a peer has only WAL that the rescue is about to replace.
+ * The timelines whose repair was requested, except those that still wait for a seed. One restart creates only a limited
+ * number of seeds, so the request may name a timeline whose rescue needs a seed, but not include that seed. Such a
+ * timeline is left for the next restart. A copy from a peer would not help, because the peers have only WAL that the
+ * rescue is about to replace.
  */
 async function requestedRepairs({ repair = [], readTold }: Start): Promise<readonly TenantTimelineId[]> {
   const told = repair.length === 0 ? undefined : await readTold?.();
@@ -203,7 +208,7 @@ async function requestedRepairs({ repair = [], readTold }: Start): Promise<reado
   });
 }
 
-/** Restores everything that belongs on the disk. `--on-partial` says what follows when some of it is left. */
+/** Restores all timelines that belong on the disk. `--on-partial` says what happens if some cannot be restored. */
 async function refill(start: Start, look: FirstLook, contents: Contents, signal: AbortSignal): Promise<RestoreSummary> {
   const { own, debts, ownAddress, onPartial, isManaged = false, clock, tally } = start;
   const sinceMs = clock.monotonicMs();
@@ -212,10 +217,11 @@ async function refill(start: Start, look: FirstLook, contents: Contents, signal:
   requireItself(start.declared, safekeeperId);
   const isNewId = !(await own.hasId());
   const asked = scopeOf(list);
-  // When an earlier run covered another list, only a run over everything can tell that nothing is missing.
+  // If an unfinished earlier run was asked for other timelines, finishing this run's list does not make the disk
+  // complete. Only a run over all timelines may then remove the mark of an unfinished restore.
   const scope = contents.kind === 'Unfinished' && contents.scope !== asked ? EVERYTHING : asked;
-  // Do not mark a directory that already has timelines, which happens in a restore by hand. Its safekeeper could start before,
-  // and must still be able to start afterwards.
+  // Do not mark the restore as unfinished if the directory already has timelines, as in a manual restore. The
+  // safekeeper was able to start before this restore, and must still be able to start afterwards.
   if (contents.kind !== 'Timelines') await own.markUnfinished(scope);
   const faults = await findFaults(start, new Map(), signal);
   const disk = await own.load(safekeeperId, signal);
@@ -238,8 +244,9 @@ async function refill(start: Start, look: FirstLook, contents: Contents, signal:
     return { ...started, starts: order.isGiven ? 'Ordered' : 'LeftToOperator' };
   }
   if (!isComplete(summary)) return started;
-  // Wait, so that peers with empty disks can learn that this disk is empty too. Once this safekeeper runs, it may get new
-  // timelines, and then no longer looks empty to them.
+  // No safekeeper has listed any timeline. Keep answering for a moment, so that peers with empty disks can learn that
+  // this disk is empty too. Once this safekeeper runs, it may get new timelines, and then no longer looks empty to
+  // them.
   if (answers !== undefined && tally.known === 0)
     await clock.sleep(2 * RESCAN_MAX_MS, order.signal).catch(() => undefined);
   if (scope !== asked) return { ...started, leavesMark: true };
@@ -276,8 +283,9 @@ function prefersSeals({ isManaged, holdsUpPeers }: StartRules): boolean {
 }
 
 /**
- * The longest time that an empty disk waits for witnesses. A peer that has only a DNS name may run, and still be unknown to DNS, so the
- * wait is longer then. That would not help if a peer starts only after this safekeeper.
+ * The longest time that an empty disk waits for witnesses. The wait is longer if some peer is reached only by its DNS
+ * name, because DNS may still have a cached "no such name" for a running peer. It is not made longer if some peer
+ * starts only after this safekeeper, because waiting would not help then.
  */
 function witnessTimeoutMsMax(start: Start): number {
   if (!prefersSeals(start)) return Infinity;

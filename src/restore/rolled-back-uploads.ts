@@ -11,7 +11,7 @@ import { segmentFileName, segmentNumber } from '../safekeeper/wal/wal-segment.ts
 
 const PIECE_BYTES = 1024 * 1024;
 
-/** For each partial segment, the later uploads that only repeat the beginning of its WAL. */
+/** For each partial segment, finds the later uploads whose WAL is merely a prefix of that segment's WAL. */
 export async function findBeginnings(
   storage: RemoteStorage,
   id: TenantTimelineId,
@@ -41,7 +41,10 @@ export async function findBeginnings(
   return beginnings;
 }
 
-/** The object in which `long`'s log has the segment of `short`: `long` itself, or a whole segment. Undefined if there is none. */
+/**
+ * The name of the object to compare `short` with. That is `long` if both are uploads of the same segment, and otherwise
+ * the whole segment with the number of `short`. Undefined if remote storage lacks that whole segment.
+ */
 function objectToCompare(short: PartialUpload, long: PartialUpload, ranges: RemoteWal['ranges']): string | undefined {
   const segment = segmentNumber(short.flushLsn, SEGMENT_BYTES);
   if (segment === segmentNumber(long.flushLsn, SEGMENT_BYTES)) return long.name;

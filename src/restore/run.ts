@@ -46,12 +46,15 @@ export interface RunOptions
 const ALL_EMPTY =
   "no safekeeper has a timeline, though the operator knows that timelines exist: look for the safekeepers' old volumes";
 /**
- * How many searches for WAL in remote storage run at once. With two, their segments would take the process past the 128 MiB of
- * memory that a refill may use.
+ * How many searches for WAL in remote storage run at once. Each search holds a segment in memory, and two would take
+ * the process past the 128 MiB that a refill may use.
  */
 const PROBES_AT_ONCE = 1;
 const RESCAN_FIRST_MS = 1_000;
-/** The longest pause between two scans of the peers. So a peer may need this long to notice that this disk is empty like its own. */
+/**
+ * The longest pause between two scans of the peers. A peer that is in `restore` too may therefore need this long to
+ * learn that this disk is empty.
+ */
 export const RESCAN_MAX_MS = 2_000;
 
 /** One run over a locked and loaded data directory: finds the timelines and restores as many at once as allowed. */
@@ -143,7 +146,7 @@ export class Run {
     return list === 'Debts' || knowsWhatIsOwed({ ...this.inventory.hearsay, expectsTimelines });
   }
 
-  /** Why there may be more timelines. */
+  /** The reasons why there may be timelines that this run does not know of; empty if it knows all. */
   private get unknown(): readonly string[] {
     const missing = this.options.list === 'Debts' ? [] : this.inventory.missing;
     return missing.length === 0 && !this.knowsWhatIsOwed ? [ALL_EMPTY] : missing;
@@ -201,8 +204,8 @@ export class Run {
     for (const known of found)
       debts.add(known, map.find(known).kind === 'Present' ? 'Unjudged' : 'Missing', known.hasGeneration);
     tally.found(found.length);
-    // Count a timeline that needs a repair as named, so that the result says why it was not repaired, instead of skipping it
-    // silently.
+    // Set `isNamed` for a timeline whose replica needs a repair. If the repair is refused, the result then says why,
+    // instead of skipping the timeline silently.
     const isRequested = (known: KnownTimeline) =>
       (faults.get(formatTenantTimelineId(known))?.state ?? 'Sealed') !== 'Sealed';
     const named = found.map((known) => (isRequested(known) ? { ...known, isNamed: true } : known));

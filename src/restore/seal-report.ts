@@ -17,7 +17,8 @@ export async function reportSeals(
 ): Promise<SealReport> {
   const setAside = ids.length > SEALS_NAMED_MAX ? await own.listSetAside() : new Set();
   const hides = (id: TenantTimelineId) => setAside.has(formatTenantTimelineId(id));
-  // Sort the timelines, so that all pods name the same ones, and the operator can compare their replicas in quarantine.
+  // If not all timelines can be named, prefer those with a replica in quarantine. Sort them, so that all pods name the
+  // same timelines, and the operator can compare those replicas across pods.
   const hiding = ids.filter(hides).sort((a, b) => (a.timelineId < b.timelineId ? -1 : 1));
   const named = [...hiding, ...ids.filter((id) => !hides(id))].slice(0, SEALS_NAMED_MAX);
   const ends = [];

@@ -11,7 +11,9 @@ import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
 type Options = Pick<RestoreOptions, 'peerUrls' | 'http'> & { readonly own: StoppedSafekeeper };
 
-/** How long the peers may be silent. The first look has already waited for them. */
+/**
+ * The timeout for the peers' responses. It is short, because `takeFirstLook` has already waited for unreachable peers.
+ */
 const TIMEOUT_MS = 500;
 
 /**

@@ -75,7 +75,10 @@ async function listReplicas(files: FileSystem, quarantine: string): Promise<stri
   return entries.map(({ name }) => name).filter((name) => !name.endsWith(TAIL_SUFFIX) && !name.endsWith(SPARE_SUFFIX));
 }
 
-/** Skips replicas without WAL, such as seeds and those that a waiting compute has created, because they would hide an earlier replica. */
+/**
+ * The last replica in `paths` that has WAL. Replicas without WAL are skipped, because they would hide an earlier
+ * replica that has some. Examples are seeds, and empty replicas that a waiting compute has created.
+ */
 async function lastWithWal(files: FileSystem, id: TenantTimelineId, paths: readonly string[], signal: AbortSignal) {
   for (const path of paths.toReversed()) {
     const replica = await readReplica(files, path, undefined, signal);

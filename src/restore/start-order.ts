@@ -24,7 +24,8 @@ export interface StartOrder extends AsyncDisposable {
 }
 
 /**
- * Checks for the order until disposed, and logs from time to time what the restore waits for and how to give the order.
+ * Polls for a person's order to start the safekeeper, until the result is disposed. From time to time it logs what the
+ * restore waits for, and how to give that order.
  */
 export function awaitStartOrder(options: StartOrderOptions, signal: AbortSignal): StartOrder {
   const { own, tally, clock, log, startCommand } = options;

@@ -48,8 +48,9 @@ export interface LoadedDisk {
 }
 
 /**
- * All that `restore` does to the disk and the address of its own safekeeper, which does not run. It decides nothing.
- * Changes need the lock, and throw a Failure `DiskFull` or `DiskFailed`.
+ * The operations of `restore` on its own safekeeper, which is not running: on the safekeeper's disk, and at its network
+ * address. They make no decisions. Operations that change the disk need the lock, and throw a Failure `DiskFull` or
+ * `DiskFailed`.
  */
 export interface StoppedSafekeeper {
   /** Locks the data directory. It also finishes or undoes replacements of replicas that a crash has interrupted. */
@@ -64,8 +65,8 @@ export interface StoppedSafekeeper {
   /** The replica's membership configuration; undefined when its control file cannot be read. */
   membershipOf(id: TenantTimelineId): Promise<Membership | undefined>;
   /**
-   * The replica's status; undefined if the replica is unreadable. The end of its WAL is searched only if its commit position is
-   * before `reachedLsn`.
+   * The replica's status; undefined if the replica is unreadable. If its commit position is at or after `reachedLsn`,
+   * the WAL is not read, and the commit position is reported as the end of the WAL.
    */
   statusOf(id: TenantTimelineId, reachedLsn: Lsn, signal: AbortSignal): Promise<ReplicaStatus | undefined>;
   findFaults(peers: ReadonlyMap<string, PeerPositions>, signal: AbortSignal): Promise<Faults>;
@@ -74,7 +75,10 @@ export interface StoppedSafekeeper {
   readonly copyAhead: typeof copyCommitted;
   /** Creates a rescue's seed. An existing replica is moved to quarantine first, and its new path is returned. */
   plant(map: TimelineMap, id: TenantTimelineId, seed: Seed, lastSegment?: SegmentFile): Promise<string | undefined>;
-  /** The timeline's replica that went to quarantine last, if that can be read. */
+  /**
+   * Of the timeline's replicas with WAL, the one that went to quarantine last; undefined if there is none, or if it is
+   * unreadable.
+   */
   findSetAside(id: TenantTimelineId, signal: AbortSignal): Promise<SetAside | undefined>;
   /** The timelines with a replica in quarantine, as `tenant/timeline`. */
   listSetAside(): Promise<ReadonlySet<string>>;

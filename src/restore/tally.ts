@@ -79,7 +79,7 @@ export class Tally {
     return [...(this.silence === '' ? [] : this.silence.split('\n')), ...timelines].slice(0, WAITS_SHOWN);
   }
 
-  /** Resets everything for another run. */
+  /** Resets the counts for another run. Only `restoredInAllRuns` keeps counting. */
   restart(): void {
     this.restoredBefore += this.count.restored;
     for (const name of Object.keys(this.count) as Array<keyof Counts>) this.count[name] = 0;

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 
-/** When to run the task again; undefined when it is done. */
+/** The monotonic time at which to run the task again; undefined when the task is done. */
 export type Again = number | undefined;
 
 /** The end of each wait is rounded up to a multiple of this, so that thousands of waiting tasks can share one timer. */
@@ -13,9 +13,9 @@ interface Entry<Task> {
 }
 
 /**
- * Runs tasks in the order in which they were added, with a bounded number at once. One place is reserved for the largest
- * remaining task, because that task would delay the end if it started last. A task that has to wait frees its place, and goes
- * first when its time has come.
+ * Runs tasks in the order in which they were added, in a limited number of parallel slots. One slot is reserved for the
+ * largest remaining task, because that task would delay the end if it started last. A task that has to wait frees its
+ * slot. When its wait is over, it runs before all tasks that have not started yet.
  */
 export class TaskQueue<Task> {
   private readonly clock: Clock;
@@ -142,7 +142,10 @@ export class TaskQueue<Task> {
     else tasks.push(task);
   }
 
-  /** Waits until something changes, or until the first waiting task is due if there is a free place. */
+  /**
+   * Waits until the queue changes. If a slot is free (`mayBegin`), the wait also ends when the first waiting task is
+   * due.
+   */
   private async pause(mayBegin: boolean): Promise<void> {
     if (!mayBegin || this.waiting.size === 0) {
       await new Promise<void>((resolve) => (this.wake = resolve));

@@ -76,7 +76,9 @@ export function parseTimelineList(text: string, source: string): TenantTimelineI
   return lines.flatMap((line, index) => parseTypedTimeline(...onlyPair(line)) ?? skip(line, `${source}:${index + 1}`));
 }
 
-/** The two ids of a line, if they are neighbours and no third makes them ambiguous. */
+/**
+ * The two ids of a line, if they stand next to each other. Both are undefined if a third id makes the line ambiguous.
+ */
 function onlyPair(line: string): [string | undefined, string | undefined] {
   const [before = '', first, second, ...after] = line.split(PAIR);
   const rest = after.join(' ');
@@ -87,7 +89,10 @@ function onlyPair(line: string): [string | undefined, string | undefined] {
   return isClear ? [first, second] : [undefined, undefined];
 }
 
-/** Throws unless the line can be left out. */
+/**
+ * Handles a line that could not be parsed as a timeline. Throws unless the line is decoration, or a comment with at
+ * most `commentIdsMax` ids.
+ */
 function skip(line: string, place: string, commentIdsMax = 1): [] {
   if (DECORATION.test(line.trim())) return [];
   if (!COMMENT.test(line)) {
@@ -130,7 +135,7 @@ function findColumns(titles: readonly string[]): Pick<Header, 'tenant' | 'timeli
 function fromTable(lines: readonly string[], header: Header, source: string): TenantTimelineId[] {
   const { lineIndex, delimiter, tenant, timeline } = header;
   const body = lines.slice(lineIndex);
-  // Tables that are drawn for people have no quoting.
+  // A table that is laid out for people, such as the output of psql, has no CSV quoting.
   const isDrawn = delimiter === SPACES || RULE.test(lines[lineIndex + 1] ?? '');
   const rows = isDrawn
     ? body.map((line, index) => ({ line: lineIndex + index + 1, cells: split(line, delimiter) }))
@@ -166,7 +171,8 @@ function csvRows(text: string, { delimiter, lineIndex }: Header, source: string)
   let line = lineIndex + 1;
   const unclosed = () => badUsage(`${source}:${line}: a quote is not closed`);
   const collect = (cells: string[], { lines }: { readonly lines: number }) => {
-    // Two stray quotes would make one cell of all rows between them.
+    // Refuse a cell that spans lines and has several ids. Two stray quotes would otherwise turn all rows between them
+    // into one cell.
     if (cells.some((cell) => cell.includes('\n') && countIds(cell) > 1)) throw unclosed();
     rows.push({ line, cells: cells.map((cell) => cell.trim()) });
     line = lineIndex + lines + 1;

@@ -33,7 +33,10 @@ type Act = Extract<OwnDecision, { kind: 'Act' }>;
 
 const SPACE_RECHECK_MS = 1_000;
 const ASK_AGAIN_MS = 5_000;
-/** A rescue may restart several pods together. They start some seconds apart, and each needs the answers of the others. */
+/**
+ * How often the peers are asked before a seed is created, and for how long at least. A rescue may restart several pods
+ * together. They start some seconds apart, and each needs responses from the others.
+ */
 const SEED_PATIENCE = { askAgainMs: 500, timeoutMsMin: 15_000 };
 /** Failures that end the whole run: little or nothing can be written, so the other timelines would fail too. */
 const DISK_REASONS: ReadonlySet<string> = new Set(['DiskFull', 'DiskFailed']);
@@ -90,7 +93,8 @@ export class TimelineRestore implements AsyncDisposable {
     const { faults } = this.context;
     const key = formatTenantTimelineId(this.known);
     const fault = faults.get(key);
-    // Only the peers' statuses prove that a replica is hollow.
+    // A replica that only looks hollow is not yet known to be bad. `keep` checks it again, and may ask the peers for
+    // their statuses.
     const isBad = fault !== undefined && fault.reason !== 'ReplicaHollow';
     const step =
       (await this.followRescue(fault?.state === 'Sealed', signal)) ??
@@ -117,7 +121,10 @@ export class TimelineRestore implements AsyncDisposable {
     await this.prefix?.[Symbol.asyncDispose]();
   }
 
-  /** The step that a person's decision to accept a loss asks for. Undefined if the replica is to be kept or copied as usual. */
+  /**
+   * Carries out a rescue: puts the old replica back from quarantine, or creates a seed. Undefined if the replica is to
+   * be kept or copied as usual.
+   */
   private async followRescue(isSealed: boolean, signal: AbortSignal): Promise<Step | undefined> {
     const { context, known, recovery } = this;
     const id = { tenantId: known.tenantId, timelineId: known.timelineId };
@@ -203,7 +210,10 @@ export class TimelineRestore implements AsyncDisposable {
     return lookup.kind === 'Present' ? lookup.timeline : undefined;
   }
 
-  /** Checks an existing replica. Peers are asked only if their lists show that they may know more. */
+  /**
+   * Says what is wrong with an existing replica, if anything. The peers are asked for their statuses only if the
+   * replica is already suspect, or if their lists of timelines do not rule out that it is hollow.
+   */
   private async whatIsWrongWith(
     present: Timeline,
     signal: AbortSignal,
@@ -235,7 +245,10 @@ export class TimelineRestore implements AsyncDisposable {
     return undefined;
   }
 
-  /** Waits for peers that may know more. If they do not respond in time, the replica is not reported as intact. */
+  /**
+   * Repeats the step later, because some peers have not responded. After the timeout the timeline ends as refused, so
+   * that an unchecked replica is never reported as intact.
+   */
   private waitForAnswers(
     message: string,
     { askAgainMs, timeoutMsMin } = { askAgainMs: ASK_AGAIN_MS, timeoutMsMin: 0 },
@@ -280,7 +293,7 @@ export class TimelineRestore implements AsyncDisposable {
     if (intent.isUnfenced !== true) fences.set(key, intent.fence);
     const confirmed = await this.recovery.confirm(intent, signal);
     if (confirmed.kind === 'Discarded') return this.discard(confirmed.message);
-    // A fence makes the terms equal, so the final read may choose another one of the most advanced peers.
+    // The donor is chosen again at the final read, after the fence. That choice may differ from the planned donor.
     const isPlanned = confirmed.donor.id === intent.donor;
     using otherPermit = isPlanned ? undefined : permitsOf(confirmed.donor.id).tryAcquire();
     if (!isPlanned && otherPermit === undefined) return this.discard('the new donor is at its concurrency limit');
@@ -294,7 +307,10 @@ export class TimelineRestore implements AsyncDisposable {
     }
   }
 
-  /** Commits may pause from the fence until the safekeeper has started, so most of the WAL is copied before the fence. */
+  /**
+   * Copies most of the WAL before the fence is raised. That keeps the time from the fence to the safekeeper's start
+   * short, during which commits may pause.
+   */
   private async copyAhead({ intent, commitsWait }: Act, signal: AbortSignal): Promise<void> {
     const { map, peers, log, claimDirectory, own } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
@@ -360,7 +376,7 @@ export class TimelineRestore implements AsyncDisposable {
     });
   }
 
-  /** Failures that may pass are retried with growing pauses. */
+  /** Handles a failed copy. A failure that may be temporary is retried with growing pauses. */
   private retry({ donor, donorStatus, commitsWait }: ConfirmedRecovery, error: unknown): Step {
     const { reason, retry } = error instanceof Failure ? error : { reason: 'RecoveryFailed', retry: 'backoff' };
     if (DISK_REASONS.has(reason)) throw error;
@@ -382,9 +398,10 @@ export class TimelineRestore implements AsyncDisposable {
 }
 
 /**
- * The members from `--members`, if they apply to this timeline. Together with `--repair`, the flag is meant for the repaired
- * timelines. It then applies to another timeline only if it names all peers that have that timeline. For a sealed timeline it has
- * to name all peers, because the seal may be there precisely because the members were unknown.
+ * The members from `--members`, if they apply to this timeline. Together with `--repair`, the flag is meant for the
+ * repaired timelines. It then applies to another timeline only if it names all peers that have that timeline. If that
+ * other timeline is sealed, the flag has to name every known peer, because unknown members may be the very reason for
+ * the seal.
  */
 function declaredFor(
   known: KnownTimeline,

@@ -19,8 +19,9 @@ export function toldBy(roster: Roster, { entries }: LedgerContent, id: number | 
   const accepted = new Map(
     (id === roster.id ? (roster.acceptedLosses ?? []) : []).map((each) => [each.timeline, each]),
   );
-  // A timeline lists as its successors all members that were never seen with a replica. One of them may be an old member that has lost its
-  // replica, and must not start without it. Only `spec.replace`, which the roster repeats, says who really is a successor.
+  // The `successors` of a timeline are all its members that were never seen with a replica. Such a member may really be
+  // an old one that has lost its replica, and must not start without it. So this safekeeper counts as a successor only
+  // if `roster.successors`, which repeats `spec.replace`, does not contradict that.
   const successor = roster.successors?.every((each) => each !== id) === true ? undefined : id;
   // If the roster names all timelines, ignore those that only the ledger has. A timeline that was given up leaves the roster
   // before it leaves the ledger.

@@ -9,14 +9,23 @@ import type { StorageControllerClient } from '../../safekeeper/storage-controlle
 
 /** Age at which the storage controller's responses no longer permit a restore. */
 export const RESPONSE_AGE_MAX_MS = 30_000;
-/** Pause after a failure of the storage controller, however many timelines wait. */
+/** How long no request is sent after a request to the storage controller has failed, however many timelines wait. */
 export const PAUSE_AFTER_FAILURE_MS = 2_000;
-/** It holds the requests for one tenant back to ten a second. */
+/**
+ * How many requests for a timeline's members run at once. The storage controller answers only ten requests a second for
+ * each tenant.
+ */
 const REQUESTS_MAX = 8;
 const TENANTS_MAX = 256;
-/** All tenants of a dead pageserver have to fit. One that is forgotten begins its wait again. */
+/**
+ * How many tenants with an unreachable pageserver are remembered. All tenants of a dead pageserver have to fit, because
+ * a forgotten tenant has to wait for `PAGESERVER_TIMEOUT_MS` again.
+ */
 const SILENT_TENANTS_MAX = 100_000;
-/** Then the safekeepers that the storage controller names are enough to go on. */
+/**
+ * How long to wait for a tenant's unreachable pageserver, which knows whether a timeline was deleted. After this time,
+ * the list of members from the storage controller is enough for a recovery to go on.
+ */
 const PAGESERVER_TIMEOUT_MS = 5 * 60_000;
 const BRIEF_MS = 2_000;
 
@@ -25,17 +34,24 @@ type Client = Pick<StorageControllerClient, 'locate' | 'timelinesOf' | 'timeline
 export interface ControllerCacheOptions {
   readonly client: Client;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Called when the token is valid, but lacks a scope without which something cannot be known. */
+  /** Called when the storage controller refuses a request because the token, though valid, lacks this scope. */
   readonly onMissingScope: (scope: TokenScope) => void;
 }
 
-/** Only `Placement` takes a request for each timeline. Without it all that is not `Deleted` is `NoAnswer`. */
+/**
+ * What to ask the storage controller about a timeline. `Existence` asks only whether the timeline was deleted, which
+ * takes one request for a whole tenant; the result is `Deleted` or else `NoAnswer`. `Placement` also asks for the
+ * timeline's members, which takes one request for each timeline.
+ */
 export type Question = 'Existence' | 'Placement';
 
-/** `admin` shows the safekeepers of a timeline, `pageserverapi` whether it was deleted. */
+/** The scope `admin` is needed to ask for a timeline's members, and `pageserverapi` to ask whether it was deleted. */
 export type TokenScope = 'admin' | 'pageserverapi';
 
-/** Monotonic times in ms: of the first request without a response, and of the next one. */
+/**
+ * The state of a tenant whose pageserver does not respond. `sinceMs` is the time of the first failed request, and
+ * `againMs` the earliest time for the next request. Both are monotonic.
+ */
 interface Silence {
   readonly sinceMs: number;
   readonly againMs: number;
@@ -47,9 +63,10 @@ interface TenantReading {
 }
 
 /**
- * Asks a storage controller without lists of safekeepers' timelines about single timelines ("No resurrection" in
- * docs/internals/recovery.md): whether the tenant still has the timeline, and which safekeepers it has. Both are
- * optional, because they need more than the usual token.
+ * Asks the storage controller about single timelines: whether the tenant still has the timeline, and which safekeepers
+ * are its members ("No resurrection" in docs/internals/recovery.md). This class is used if the controller cannot list
+ * the timelines of a safekeeper. Each of the two requests needs a token with an extra scope, and is done without if the
+ * token lacks that scope.
  */
 export class ControllerCache {
   private readonly options: ControllerCacheOptions;
@@ -66,7 +83,10 @@ export class ControllerCache {
     this.options = options;
   }
 
-  /** What it says now, after `sinceMs`. An error is no response. Throws only the signal's reason. */
+  /**
+   * Whether the timeline belongs on safekeeper `id`, according to the storage controller. A cached response is used
+   * only if it was requested at `sinceMs` or later. A failed request gives `NoAnswer`. Throws only the signal's reason.
+   */
   async of(
     id: SafekeeperId,
     timeline: TenantTimelineId,
@@ -86,7 +106,8 @@ export class ControllerCache {
       using _permit = await this.permits.acquire(signal);
       const placement = await this.unlessForbidden('admin', id, signal, () => client.locate(timeline, signal));
       if (typeof placement === 'object') return placement;
-      // It does not look after the safekeepers of this timeline, or must not tell.
+      // The controller does not manage this timeline's members, or the token may not ask for them. So the controller
+      // has no objection, unless the pageserver could not say whether the timeline was deleted.
       return existing === 'Silent' ? 'NoAnswer' : 'Named';
     } catch {
       signal.throwIfAborted();
@@ -96,8 +117,9 @@ export class ControllerCache {
   }
 
   /**
-   * The storage controller has this from the tenant's pageserver, whose node may be gone together with the safekeeper's
-   * disk. Returns `Silent` when there has been no response for long.
+   * The timelines that the tenant has. The storage controller gets this list from the tenant's pageserver, whose node
+   * may have failed together with the safekeeper's disk. If there is no response, the result is `NoAnswer` at first,
+   * and `Silent` after `PAGESERVER_TIMEOUT_MS`.
    */
   private async existingTimelines(
     tenant: TenantId,
@@ -108,7 +130,8 @@ export class ControllerCache {
     const silence = this.silences.get(tenant) ?? { sinceMs: nowMs, againMs: nowMs };
     const isLasting = nowMs - silence.sinceMs >= PAGESERVER_TIMEOUT_MS;
     if (nowMs < silence.againMs) return isLasting ? 'Silent' : 'NoAnswer';
-    // The request for the timeline's safekeepers needs time, too.
+    // If the pageserver has been unreachable for long, wait only briefly, so that the caller still has time to ask for
+    // the timeline's members.
     using timeout = startDeadline(isLasting ? BRIEF_MS : TIMER_MS_MAX, "the tenant's pageserver", signal);
     try {
       const timelines = await this.timelinesOfTenant(tenant, sinceMs, timeout.signal);
@@ -120,13 +143,17 @@ export class ControllerCache {
       this.silences.set(tenant, { ...silence, againMs: nowMs + PAUSE_AFTER_FAILURE_MS });
       signal.throwIfAborted();
       if (isLasting) return 'Silent';
-      // Other tenants have other pageservers, but the same storage controller.
+      // If the storage controller itself is unreachable, throw, so that the requests for all tenants pause. Any other
+      // failure may concern only this tenant's pageserver.
       if (reason === 'Unreachable') throw error;
       return 'NoAnswer';
     }
   }
 
-  /** One list serves all timelines of the tenant. */
+  /**
+   * Reads the tenant's list of timelines. A recent or running request is reused, so that one request serves all
+   * timelines of the tenant.
+   */
   private timelinesOfTenant(tenant: TenantId, sinceMs: number, signal: AbortSignal): TenantReading['timelines'] {
     const { clock, client } = this.options;
     const nowMs = clock.monotonicMs();
@@ -142,8 +169,9 @@ export class ControllerCache {
   }
 
   /**
-   * An invalid token and one without the scope get the same response. Only a valid one learns that a route does not
-   * exist.
+   * Calls `ask`, and returns `Forbidden` if the token is valid but lacks `scope`. The storage controller refuses an
+   * invalid token with the same response. A second request, for a route that this controller does not have, tells the
+   * two apart: a valid token learns that the route does not exist, and an invalid one is refused again, which throws.
    */
   private async unlessForbidden<Value>(
     scope: TokenScope,

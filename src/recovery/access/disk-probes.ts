@@ -9,15 +9,17 @@ import type { DiskEvidence } from '../../domain/observation.ts';
 import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import { readDisk, readSomeOfDisk } from '../disk-evidence.ts';
 
-/** Timelines that are checked at once on one safekeeper, because other requests need connections, too. */
+/** How many timelines are checked at once on one safekeeper. The limit leaves connections free for other requests. */
 const QUESTIONS_MAX = 4;
-/** Pause after a request without a response; it doubles each time. */
+/**
+ * How long a timeline is not checked again after its check has timed out. The pause doubles with each further timeout.
+ */
 const PAUSE_FIRST_MS = 60_000;
 const PAUSE_MAX_MS = 16 * 60_000;
 
-/** Requests without a response, and late responses, that are remembered. */
+/** How many failed checks, and how many late responses, are remembered. */
 const REMEMBERED_MAX = 1_000;
-/** How long a late response waits for the next caller. */
+/** How long a response is kept for the next caller, if it arrives after its own caller has stopped waiting. */
 const LATE_RESPONSE_MS = 60_000;
 
 type Read = () => Promise<DiskEvidence>;
@@ -25,14 +27,17 @@ type Read = () => Promise<DiskEvidence>;
 /** A request that got no response. */
 interface Unanswered {
   readonly problem: string;
-  /** Monotonic time in ms until which the safekeeper may still be working on it. */
+  /**
+   * The monotonic time in ms until which the request is not repeated, because the safekeeper may still be working on
+   * it.
+   */
   readonly pausedUntilMs: number;
   readonly pauseMs: number;
 }
 
 /**
- * Requests to one safekeeper about its disk. On a disk that hangs each request blocks a thread of the safekeeper, so
- * none is repeated while the first may still be running there.
+ * Checks whether one safekeeper can read its WAL files. If the disk hangs, each request blocks one of the safekeeper's
+ * threads. So a request is not repeated while the safekeeper may still be working on it.
  */
 export class DiskProbes {
   private readonly client: SafekeeperClient;
@@ -51,8 +56,9 @@ export class DiskProbes {
   }
 
   /**
-   * Undefined when the safekeeper does not respond within `limits.probeTimeoutMs`. The request then continues, and the
-   * next caller gets its response. `bringsBack` is that of `readDisk`. Throws only the signal's reason.
+   * Checks a timeline's WAL files with `readDisk`, to which `bringsBack` is passed on. Undefined if the safekeeper does
+   * not respond within `limits.probeTimeoutMs`. The request then continues, and the next caller gets its response.
+   * Throws only the signal's reason.
    */
   async ask(timeline: TenantTimelineId, signal: AbortSignal, bringsBack = false): Promise<DiskEvidence | undefined> {
     const read = () => readDisk(this.client, timeline, NEVER_ABORTED, bringsBack);
@@ -62,7 +68,7 @@ export class DiskProbes {
   /** Like `ask`, for `readSomeOfDisk`. */
   async askForSome(timeline: TenantTimelineId, turn: number, signal: AbortSignal): Promise<DiskEvidence | undefined> {
     const read = () => readSomeOfDisk(this.client, timeline, turn, NEVER_ABORTED);
-    // Its response says too little for callers of `ask`.
+    // Use a key of its own, so that callers of `ask` never get the result of this partial check.
     return await this.share(`${formatTenantTimelineId(timeline)} in part`, read, signal);
   }
 
@@ -114,7 +120,10 @@ export class DiskProbes {
     return answer;
   }
 
-  /** Any failure but our own deadline has ended the request on the safekeeper, too. */
+  /**
+   * Remembers a failed check. Only a timeout causes a pause, because the safekeeper may then still be working on the
+   * request. After any other failure, the request has ended on the safekeeper too.
+   */
   private noteFailure(key: string, error: unknown): void {
     const mayRunOn = error instanceof Failure && error.reason === 'DeadlineExceeded';
     const last = this.unanswered.get(key);

@@ -4,14 +4,17 @@ import { SharedReading } from '../../base/shared-reading.ts';
 import type { MeasuredSpace } from '../../domain/observation.ts';
 import { spaceFor } from '../../domain/recovery/recovery-rules.ts';
 
-/** Longest time of a reading. */
+/**
+ * The longest time that a reading of the disk usage can take. A released reservation is remembered this long, because a
+ * reading that began before the release may not include the copy's bytes.
+ */
 const READING_MS_MAX = 10_000;
-/** For people, who watch a disk fill up. */
+/** How often the disk usage is read for display, so that people can see a disk fill up. */
 const REFRESH_MS = 60_000;
 
 interface Reservation {
   readonly sizeBytes: number;
-  /** Monotonic time in ms; undefined while the copy is running. */
+  /** The monotonic time in ms at which the copy ended; undefined while the copy is running. */
   releasedMs: number | undefined;
 }
 
@@ -21,7 +24,7 @@ interface DatedReading {
 }
 
 export interface SpaceMeasurement extends MeasuredSpace {
-  /** What other copies may still write. It is not part of `usedBytes`. */
+  /** The bytes that other copies have reserved, and may still write. They are not added to `usedBytes`. */
   readonly reservedBytes: number;
 }
 
@@ -37,8 +40,9 @@ export class DiskSpace {
   private refreshedMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * `readUsage` returns undefined when the safekeeper does not report its disk, and must have its own deadline. A remote
-   * disk is read once for all that ask within a moment; a local one is cheap to read.
+   * `readUsage` returns undefined if the safekeeper does not report its disk usage, and must have its own timeout. For
+   * a `Remote` disk, callers that ask at about the same time share one reading. A `Local` disk is read for each caller,
+   * because that is cheap.
    */
   constructor(
     readUsage: (signal: AbortSignal) => Promise<DatedReading['usage']>,
@@ -74,10 +78,14 @@ export class DiskSpace {
     return { kind: 'Measured', ...usage, reservedBytes: this.reservedBytes(startedMs) };
   }
 
-  /** Undefined while other copies may need the space. Rejects like {@link measure}. */
+  /**
+   * Reserves space for a copy, until the result is disposed. Undefined if the free space is too small, after the
+   * reservations of other copies are subtracted. Rejects like {@link measure}.
+   */
   async reserve(sizeBytes: number, signal: AbortSignal): Promise<Disposable | undefined> {
     const { startedMs, usage } = await this.read(signal);
-    // No await from here on, so that no other copy can come between.
+    // Do not await from here on, so that no other copy can reserve the same space between the check and the
+    // reservation.
     if (usage !== undefined) {
       const usedBytes = usage.usedBytes + this.reservedBytes(startedMs);
       const { free, needed } = spaceFor({ kind: 'Measured', ...usage, usedBytes }, sizeBytes);
@@ -89,8 +97,8 @@ export class DiskSpace {
   }
 
   /**
-   * Bytes that a reading begun at `sinceMs` may not show yet. Written bytes of a running copy count twice: the estimate
-   * errs on the safe side.
+   * The reserved bytes that a reading of the disk usage may not include, if the reading began at `sinceMs`. What a
+   * running copy has already written counts both as used and as reserved, so the estimate errs on the safe side.
    */
   private reservedBytes(sinceMs: number): number {
     let reservedBytes = 0;

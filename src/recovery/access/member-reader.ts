@@ -17,16 +17,22 @@ export interface MemberReaderOptions {
   readonly peers: Peers;
   /** Peers that list the timeline. Other members are read as soon as they are known. */
   readonly listedBy?: readonly SafekeeperId[];
-  /** Members for replicas without a configuration; by default all peers and we, if that makes three. */
+  /**
+   * The members of a timeline that has no membership configuration. By default they are all peers and this safekeeper,
+   * if those are three in total.
+   */
   readonly declared: readonly SafekeeperId[] | undefined;
-  /** The members that an archive names. They count while no peer has the timeline. */
+  /** The members that the archive being installed names. They are used only while no peer has the timeline. */
   readonly archived?: readonly SafekeeperId[];
   /** Whether a rescue may have excluded members, which then respond "deleted". */
   readonly needsSeeds?: boolean | undefined;
   readonly clock: Clock;
 }
 
-/** Finds and reads the members of a timeline for one of them, which is not running. */
+/**
+ * Finds the members of a timeline and reads their replicas, on behalf of a safekeeper that is not running. That
+ * safekeeper's own replica is always reported as not found.
+ */
 export class MemberReader {
   readonly source: ReplicaSource & { readonly clock: Clock };
   private readonly options: MemberReaderOptions;
@@ -54,7 +60,8 @@ export class MemberReader {
     const resolution = resolveMembers(observation, this.memberSources);
     const named = 'members' in resolution ? resolution.members.all : [];
     const isThere = [...observation.values()].some(({ answer }) => answer.kind === 'Status');
-    // Another peer may have a newer configuration that includes us, or be the only one that has the timeline.
+    // If this safekeeper is not among the members, or nobody has the timeline, read all peers. Another peer may have a
+    // newer configuration that includes this safekeeper, or may be the only one with the timeline.
     const members = named.includes(ownId) && isThere ? named : [...named, ...everybody];
     this.members = [...new Set([...first, ...members])];
     if (members.every((id) => observation.has(id))) return observation;

@@ -16,10 +16,13 @@ import type { StorageControllerClient } from '../../safekeeper/storage-controlle
 import type { TimelineName, TimelineNames } from './timeline-names.ts';
 
 const LIST_CONCURRENCY = 2;
-/** Longer than a restart of the storage controller. */
+/**
+ * How long requests must keep failing before `lastingProblem` is set. A restart of the storage controller takes less
+ * time.
+ */
 const LASTING_MS = 60_000;
 
-/** The last complete list for one safekeeper. */
+/** The last complete list of the timelines that the storage controller assigns to one safekeeper. */
 interface OwnedList {
   readonly timelines: ReadonlyMap<string, TimelineName>;
   /** Monotonic time in ms at which reading began. The list need not include later changes. */
@@ -43,12 +46,13 @@ export interface OwnershipOptions {
 }
 
 /**
- * What the storage controller says of timelines ("No resurrection" in docs/internals/recovery.md): its list for each
- * safekeeper, or its response about a single timeline when it has no such lists. When a list fails, the previous one
- * stays, which is soon too old to permit anything. A missing response never counts as "no".
+ * Finds out from the storage controller whether a timeline belongs on a safekeeper ("No resurrection" in
+ * docs/internals/recovery.md). It reads the controller's list of timelines for each safekeeper. If the controller
+ * offers no such lists, it asks about single timelines. If a list cannot be read, the previous list is kept, but soon
+ * becomes too old to permit a recovery. A missing response never counts as "no".
  */
 export class Ownership {
-  /** Problem of the last reading, if there was one. */
+  /** The latest failure to read a list. It is cleared whenever a new refresh begins. */
   problem: OwnershipProblem | undefined;
   /** Why no reading has succeeded for a minute or longer, so that no lost replica can be restored. */
   lastingProblem: string | undefined;
@@ -80,7 +84,9 @@ export class Ownership {
     await this.waitFor(this.refreshing, signal);
   }
 
-  /** Whether the timeline belongs on the safekeeper, by a response to a request of `sinceMs` or later. */
+  /**
+   * Whether the timeline belongs on the safekeeper. Only a response that was requested at `sinceMs` or later is used.
+   */
   async of(
     id: SafekeeperId,
     timeline: TenantTimelineId,
@@ -131,15 +137,16 @@ export class Ownership {
   }
 
   /**
-   * Reads a few at a time, because each may be large. After a failure the others are not read. Without lists one request
-   * shows whether the storage controller still responds.
+   * Reads the lists of these safekeepers, only a few at a time, because each list may be large. If the storage
+   * controller does not respond, the remaining lists are skipped. If it offers no lists, a single request is sent, to
+   * see whether it still responds.
    */
   private async readAll(ids: readonly SafekeeperId[]): Promise<void> {
     const before = this.takeProblem();
     await mapBounded(this.hasLists ? ids : ids.slice(0, 1), LIST_CONCURRENCY, async (id) => {
       if (this.problem?.kind !== 'NoAnswer') await this.read(id).catch(() => undefined);
     });
-    // Logged once, because every interval would be too often.
+    // Log only the first of a series of failures, instead of one line at every refresh.
     const { log } = this.options;
     const { problem } = this;
     if (problem !== undefined && before === undefined) {
@@ -172,7 +179,7 @@ export class Ownership {
     return problem;
   }
 
-  /** Joins a running request. */
+  /** Reads the safekeeper's list. If a request for that list is already running, its result is shared. */
   private read(id: SafekeeperId): Promise<Listed> {
     const known = this.readings.get(id);
     if (known !== undefined) return known;
@@ -204,7 +211,7 @@ export class Ownership {
       this.problem = { kind: kindOf(error), message: describeError(error) };
       this.failingSinceMs ??= startedMs;
       const isLasting = clock.monotonicMs() - this.failingSinceMs >= LASTING_MS;
-      // Refused credentials have a reason of their own.
+      // Leave out refused credentials, because they are reported separately, through `problem`.
       this.lastingProblem = isLasting && this.problem.kind !== 'Refused' ? this.problem.message : undefined;
       this.pausedUntilMs.set(id, clock.monotonicMs() + PAUSE_AFTER_FAILURE_MS);
       throw error;

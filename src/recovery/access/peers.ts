@@ -17,14 +17,17 @@ export interface UnreachablePeer {
 }
 
 export interface PeersOptions {
-  /** With scheme, each once. */
+  /** The peers' URLs, with scheme and without duplicates. */
   readonly urls: readonly string[];
   readonly ownId: SafekeeperId;
   readonly connect: (url: string) => PeerClient;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
-/** A request that fails only after this long has probably gone to a dead machine. A stopped safekeeper refuses it at once. */
+/**
+ * A request that takes this long to fail has probably gone to a dead machine. If only the safekeeper is stopped, its
+ * machine refuses the connection at once.
+ */
 const SLOW_FAILURE_MS = 1_000;
 
 /** The other safekeepers, identified by the ids that they report. */
@@ -32,7 +35,7 @@ export class Peers {
   private readonly options: PeersOptions;
   private readonly byId = new Map<SafekeeperId, Peer>();
   private readonly unanswered: Map<string, unknown>;
-  /** Known peers whose requests fail slowly, and how. */
+  /** The known peers whose requests take long to fail, each with its last error. */
   private readonly down = new Map<SafekeeperId, string>();
   private readonly probed = new Set<SafekeeperId>();
   private asking: Promise<void> | undefined;
@@ -45,8 +48,9 @@ export class Peers {
   }
 
   /**
-   * Asks all addresses without a known id at once. Throws the signal's reason, or a Failure `SafekeeperIdConflict` when
-   * two addresses have the same id or one has our own: nothing may happen then.
+   * Asks all addresses whose id is still unknown, in parallel. Throws the signal's reason, or a Failure
+   * `SafekeeperIdConflict` if two addresses report the same id, or one reports our own id. The caller must not go on
+   * after such a conflict.
    */
   async identify(signal: AbortSignal): Promise<void> {
     this.asking ??= Promise.all([...this.unanswered.keys()].map((url) => this.ask(url, signal)))
@@ -68,8 +72,9 @@ export class Peers {
   }
 
   /**
-   * Why the peer should count as unreachable without a request; undefined if it should be asked. Only a few timelines are restored at once,
-   * so if each waited for a dead machine, the safekeeper's start would take seconds longer for every timeline.
+   * Why the peer should count as unreachable without being asked; undefined if it should be asked. Only a few timelines
+   * are restored at once. If each of them waited for a dead machine, the safekeeper's start would take seconds longer
+   * for every timeline.
    */
   whyDown(peer: Peer): string | undefined {
     const problem = this.down.get(peer.id);
@@ -77,7 +82,10 @@ export class Peers {
     return problem;
   }
 
-  /** Asks for the peer's id in the background. Any response, and even a quick refusal, ends its time as `down`. */
+  /**
+   * Asks for the peer's id in the background. The peer is removed from `down` if it responds, or if the request fails
+   * quickly.
+   */
   private askWhetherBack({ id, identity }: Peer): void {
     if (this.probed.has(id)) return;
     this.probed.add(id);
@@ -144,7 +152,7 @@ export function describeUnreachablePeer({ url, problem }: UnreachablePeer): stri
   return text.includes(url) ? text : `${url}: ${text}`;
 }
 
-/** Peers that do not say whether they have the timeline, and why, for people. */
+/** Describes for people each peer that has not said whether it has the timeline, with the reason. */
 export function describeUnheard(peers: Peers, observation: Observation): string[] {
   const unread = [...observation.values()].flatMap(({ id, answer }) =>
     peers.get(id) === undefined || hasAnswered(answer) ? [] : [`safekeeper ${id} (${answer.problem})`],

@@ -15,14 +15,18 @@ export interface ReplicaSource {
   readonly clock: Pick<Clock, 'monotonicMs' | 'sleep'>;
   /** Reads a replica. Throws only the signal's reason. */
   ask(id: SafekeeperId, signal: AbortSignal): Promise<Answer>;
-  /** Undefined when there is no address; `ask` then says why. Throws when there is no response. */
+  /**
+   * Asks which safekeeper responds at the member's address. Undefined if the member has no address; `ask` then says
+   * why. Throws if there is no response.
+   */
   identify(id: SafekeeperId, signal: AbortSignal): Promise<Identified | undefined>;
 }
 
 /**
- * The pauses before a replica is read again while its safekeeper responds "creation is in progress". A running compute tries to create a
- * sealed timeline once a second, and each attempt causes that response for some tens of milliseconds. Without another read, the safekeeper
- * would count as one that cannot be read, and a rescue's plan would ask a person to give it up.
+ * The pauses before a replica is read again while its safekeeper responds "creation is in progress". A running compute
+ * tries to create a sealed timeline once a second, and each attempt causes that response for some tens of milliseconds.
+ * Without another read, the safekeeper would count as unreadable, and a rescue's plan would ask a person to give that
+ * safekeeper up.
  */
 const CREATION_PAUSES_MS = [50, 150, 400];
 
@@ -37,8 +41,9 @@ export async function readReplicas(
 }
 
 /**
- * The final read before a pull: reads all other members first, then the recipient, each with its id, because an address
- * may belong to another safekeeper by now. An id at two addresses makes both responses unusable.
+ * The final read before a pull. It reads all other members first, and then the recipient. Each safekeeper's id is
+ * checked too, because its address may belong to another safekeeper by now. If a member's id is reported at another
+ * member's address, the responses of both members count as `Unknown`.
  */
 export async function readInOrder(
   source: ReplicaSource,
@@ -59,8 +64,8 @@ export async function readInOrder(
 }
 
 /**
- * Reads replicas again that may only have been read earlier than their peers. So a position is only ever found too short
- * for what was read before it.
+ * Reads those replicas again that seem to be hollow or to lag, perhaps only because they were read before their peers.
+ * A replica's WAL is thus judged too short only against positions that were read before it.
  */
 async function readAgain(observation: Observation, read: (id: SafekeeperId) => Promise<Reading>): Promise<Observation> {
   const early = readTooEarly(observation);
@@ -69,7 +74,10 @@ async function readAgain(observation: Observation, read: (id: SafekeeperId) => P
   return toObservation([...observation.values(), ...(await Promise.all(early.map(reread)))]);
 }
 
-/** `idsAtWrongAddress` collects ids that responded at a wrong address. */
+/**
+ * Reads a replica after checking its safekeeper's id. If another safekeeper responds at the address, that safekeeper's
+ * id is added to `idsAtWrongAddress`.
+ */
 async function readIdentified(
   source: ReplicaSource,
   id: SafekeeperId,
@@ -90,7 +98,7 @@ async function readIdentified(
   }
 }
 
-/** Reads one replica. Throws only the signal's reason; any other problem is a response of the kind `Unknown`. */
+/** Reads one replica. Throws only the signal's reason; any other problem is returned as the reading's `answer`. */
 async function readReplica(source: ReplicaSource, id: SafekeeperId, signal: AbortSignal): Promise<Reading> {
   const startedMs = source.clock.monotonicMs();
   let answer = await source.ask(id, signal);

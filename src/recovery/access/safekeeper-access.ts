@@ -10,7 +10,7 @@ import { segmentCount, snapshotSegmentRange } from '../../safekeeper/wal/wal-seg
 import { DiskProbes } from './disk-probes.ts';
 import type { Identified } from './read-replicas.ts';
 
-/** One safekeeper at one address, for the operator and for commands alike. */
+/** Access to one safekeeper at one address. Both the operator and the commands use it. */
 export interface SafekeeperAccess<Client extends WalClient = WalClient> {
   readonly id: SafekeeperId;
   /** Without a trailing slash. */
@@ -18,7 +18,7 @@ export interface SafekeeperAccess<Client extends WalClient = WalClient> {
   readonly client: Client;
   /** The safekeeper that responds at `url` now ("Verified ids" in docs/internals/recovery.md). */
   readonly identity: SharedReading<NodeStatus>;
-  /** Checks whether it can read its WAL. */
+  /** Checks whether the safekeeper can read its WAL files. */
   readonly disk: DiskProbes;
 }
 
@@ -39,7 +39,10 @@ export async function identify(
   return safekeeper === undefined ? undefined : { id: (await safekeeper.identity.get(signal)).id, url: safekeeper.url };
 }
 
-/** Reads its replica of a timeline. `onStatus` gets the whole response. Throws only the signal's reason. */
+/**
+ * Reads a safekeeper's replica of a timeline. `onStatus` is called with the full status, of which the result has only a
+ * part. Throws only the signal's reason.
+ */
 export async function askReplica(
   { client }: { readonly client: Pick<WalClient, 'timelineStatus'> },
   timeline: TenantTimelineId,
@@ -58,7 +61,8 @@ export function toReplicaStatus(status: TimelineStatus): ReplicaStatus {
   const { walSegmentSize } = status.server;
   const range = snapshotSegmentRange({ ...status, walSegmentSize });
   const snapshotSizeBytes = range === undefined ? 0n : segmentCount(range) * BigInt(walSegmentSize);
-  // An entry without a connection is the safekeeper's own recovery from a peer.
+  // Count only the WAL receivers that have a connection id. A receiver without one is no compute: the safekeeper itself
+  // is fetching WAL from a peer.
   const computes = status.walreceivers.filter(({ connId }) => connId !== null);
   const streaming = computes.some((compute) => compute.status === 'Streaming');
   return {
@@ -74,12 +78,12 @@ export function toReplicaStatus(status: TimelineStatus): ReplicaStatus {
     pgAddresses: new Map(status.peers.map(({ id, pgConnstr }) => [id, pgConnstr])),
     walSegmentSize,
     horizonLsn: minLsn(status.remoteConsistentLsn, status.backupLsn),
-    // Unchecked: a remote safekeeper may send any position.
     timelineStartLsn: status.timelineStartLsn,
     backupLsn: status.backupLsn,
     termHistory: status.termHistory,
     hasMetCompute: status.server.systemId !== 0n,
     isRead: status.walsenders.length > 0,
+    // Limit the size, because it is computed from unchecked LSNs, and a safekeeper may report any value.
     snapshotSizeBytes: Math.min(Number(snapshotSizeBytes), Number.MAX_SAFE_INTEGER),
   };
 }

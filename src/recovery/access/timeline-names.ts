@@ -6,11 +6,11 @@ export interface TimelineName extends TenantTimelineId {
 }
 
 interface MarkedName extends TimelineName {
-  /** The last list that contained it. */
+  /** The number of the last `toMap` call whose list had this name. `toMap` uses it to skip duplicates. */
   mark: number;
 }
 
-/** Unused names are dropped when there are this many more than used ones. */
+/** `keepOnly` drops the unused names only once they outnumber the used names by more than this. */
 const UNUSED_MIN = 1_000;
 
 /**
@@ -30,7 +30,10 @@ export class TimelineNames {
     return name;
   }
 
-  /** Maps a whole list by key. Returns `before` when nothing has changed; the order of lists is not stable. */
+  /**
+   * Turns a list into a map by key. Returns `before` itself if the list has the same timelines. Their order is ignored,
+   * because it may differ from one response to the next.
+   */
   toMap(
     list: readonly TimelineName[],
     before: ReadonlyMap<string, TimelineName> | undefined,
@@ -48,14 +51,14 @@ export class TimelineNames {
     return new Map(list.map((name) => [name.key, name]));
   }
 
-  /** Drops names that are not in `used`, from time to time. */
+  /** Drops the names that are not in `used`, but only once there are many of them (see `UNUSED_MIN`). */
   keepOnly(used: ReadonlyMap<string, unknown>): void {
     if (this.names.size <= 2 * used.size + UNUSED_MIN) return;
     this.names = new Map([...this.names].filter(([key]) => used.has(key)));
   }
 }
 
-/** Reads `tenant/timeline`. */
+/** Parses a key of the form `tenant/timeline`. */
 export function parseTimelineKey(key: string): TenantTimelineId | undefined {
   const [tenant = '', timeline = ''] = key.split('/');
   const [tenantId, timelineId] = [parseTenantId(tenant), parseTimelineId(timeline)];

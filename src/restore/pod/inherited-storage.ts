@@ -6,8 +6,9 @@ import { openRemoteStorage } from '../../remote-storage/open-remote-storage.ts';
 import type { FindRemoteTail } from '../remote-tail.ts';
 
 /**
- * Reads the remote storage of the pod's safekeeper; undefined when the container was not told which storage that is. Nothing is
- * parsed or opened before a rescue asks. `environment` is the one in which the AWS SDK looks for credentials.
+ * Returns a function that searches the remote storage of the pod's safekeeper for WAL; undefined if the container was
+ * not told which storage that is. The storage's settings are parsed, and the storage is opened, only when a rescue
+ * calls the function. `environment` must be the environment in which the AWS SDK looks for credentials.
  */
 export function inheritedStorage(environment: NodeJS.ProcessEnv): FindRemoteTail | undefined {
   const table = environment[STORAGE_VARIABLE];

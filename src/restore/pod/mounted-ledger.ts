@@ -29,8 +29,9 @@ export const NO_LEDGER: LedgerContent = { entries: new Map(), isWhole: false };
 export async function readLedgerFiles(directory: string): Promise<LedgerFiles> {
   const files = new Map<string, Buffer>();
   const names = await readdir(directory).catch(() => []);
-  // Read in sorted order, which puts the journal (the file with the latest changes) before the other files. If the kubelet
-  // updates the files meanwhile, nothing is missed. In the other order, entries that have just left the journal could be.
+  // Read in sorted order, which puts the journal (the file with the latest changes) before the other files. The kubelet
+  // may update the files during this loop. If the journal were read last, an entry that has just moved from the journal
+  // to another file could be missed.
   for (const name of names.filter((each) => clusterUidOf(each) !== undefined).sort()) {
     const bytes = await readFile(join(directory, name)).catch(() => undefined);
     if (bytes !== undefined) files.set(name, bytes);

@@ -9,7 +9,7 @@ import type { Runtime } from '../../kube/runtime.ts';
 export interface PeerClaimsOptions {
   /** The name of a peer's PersistentVolumeClaim, in which `{pod}` stands for the peer's host name up to the first dot. */
   readonly template: string;
-  /** Address of this safekeeper. Its own claim shows whether the template is right. */
+  /** The address of this safekeeper. The template is trusted only if it yields an existing PVC for this address. */
   readonly ownUrl: string | undefined;
   readonly access: AccessSource;
   readonly runtime: Runtime;
@@ -19,8 +19,8 @@ export interface PeerClaimsOptions {
 /** Finds out whether peers have disks, by the PersistentVolumeClaims of their pods. */
 export interface PeerClaims extends AsyncDisposable {
   /**
-   * False only when the API server says that the claim does not exist, and the claim of this safekeeper is found in the
-   * same way. Otherwise a wrong template would make every unreachable peer look like one that never had a disk.
+   * False only if the peer's PVC does not exist, while the template does find this safekeeper's own PVC. Without the
+   * second condition, a wrong template would make every unreachable peer look like one that never had a disk.
    */
   readonly hasDisk: (url: string, signal: AbortSignal) => Promise<boolean>;
 }
@@ -52,7 +52,7 @@ export function openPeerClaims({ template, ownUrl, access, runtime, log }: PeerC
     }
   };
 
-  /** Whether a claim that does not exist means that this peer has no disk. */
+  /** Whether the template can be trusted for this peer, so that a missing PVC means that the peer has no disk. */
   const isTemplateRightFor = async (url: string, signal: AbortSignal): Promise<boolean> => {
     if (ownUrl === undefined) {
       warnOnce({}, '--peer-claim is ignored without --own-url, so restore waits for every unreachable peer');

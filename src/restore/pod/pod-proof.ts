@@ -50,7 +50,7 @@ export class RefillProof {
   constructor(options: ProofOptions) {
     this.options = options;
     this.startedMs = options.clock.monotonicMs();
-    // A peer without a pod has a name that never resolves.
+    // Skip peers without a pod. `placementOf` gives them a host name in `.invalid`, which never resolves.
     const urls = options.peerUrls.filter((url) => !new URL(url).hostname.endsWith('.invalid'));
     this.running = Promise.all(urls.map((url) => this.reach(url)));
   }
@@ -59,7 +59,8 @@ export class RefillProof {
   async finish(): Promise<RestoreReport['proof']> {
     const { clock } = this.options;
     this.retries.abort();
-    // `restore` often ends just after a peer has returned. If the last attempt has hung, it may be from before that return, so ask again.
+    // `restore` often ends just after an unreachable peer has come back. A request that has been hanging for a while
+    // may have been sent before that, so ask such a peer once more.
     const stale = [...this.unreached.keys()].filter(
       (url) => clock.monotonicMs() - (this.askedAtMs.get(url) ?? Infinity) > GRACE_MS,
     );
@@ -108,7 +109,7 @@ export class RefillProof {
     const client = new RestoringPeerClient({ http, url });
     const isPeer = (await client.nodeStatus(signal)).id !== ownId;
     let timelines: readonly TenantTimelineId[] = [];
-    // Request the list of timelines to test the token, because the request for the status needs none.
+    // Request the list of timelines to test the token, because the status request needs no token.
     for await (const batch of isPeer ? client.listTimelines(signal) : []) {
       timelines = batch.slice(0, TIMELINES_TRIED);
       break;

@@ -44,8 +44,8 @@ export class PodReport {
   }
 
   readonly setFailure = (failure: RestoreFailure | undefined): void => {
-    // Keep a failure that no retry removes. A disk that has timelines may be checked a second time, without its peers, and that
-    // run cannot find the first run's cause.
+    // Do not overwrite a lasting failure (one that no retry removes) with a temporary one. A disk that has timelines
+    // may be checked a second time, without its peers, and that run cannot find the cause that the first run has found.
     if (failure !== undefined && this.failure !== undefined && isLasting(this.failure) && !isLasting(failure)) return;
     this.failure =
       failure === undefined
