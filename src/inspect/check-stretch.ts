@@ -14,19 +14,20 @@ export interface StretchJob {
 export interface CheckedStretch {
   readonly verified: VerifiedStretch;
   /**
-   * A whole WAL record after the end of the WAL, which was not written meanwhile; only for a stretch without a limit.
+   * The LSN of a whole record that lies after the end of the WAL. A record that a running safekeeper has appended
+   * during the check does not count. Set only for a stretch without a limit.
    */
   readonly recordAfterEndLsn: Lsn | undefined;
 }
 
-/** Reads stretches in this thread or in others. Throws errors of reading. */
+/** Checks stretches of WAL, in this thread or in worker threads. `check` throws if reading fails. */
 export interface StretchChecker {
   /** Number of stretches to request at once. */
   readonly concurrency: number;
   check(job: StretchJob, signal: AbortSignal): Promise<CheckedStretch>;
 }
 
-/** Reads a stretch and, at the end of the WAL, what follows it. */
+/** Verifies a stretch. If the stretch has no limit, also searches for records after the end of the WAL. */
 export async function checkStretch(
   source: WalSource,
   stretch: WalStretch,
@@ -42,7 +43,8 @@ export async function checkStretch(
   const common = { source, walSegmentSize, magic: requirePageMagic(pgVersion), signal };
   const recordAfterEndLsn = await findRecordAfterEnd({ ...common, endLsn, buffer });
   if (recordAfterEndLsn === undefined) return { verified, recordAfterEndLsn };
-  // A safekeeper may have written both that record and the one at the end since the end was read.
+  // A running safekeeper may have appended WAL, including that record, since the end was found. So read on from the
+  // end, and report the record only if the WAL has not grown.
   const next = await walkWal({ ...common, startLsn: endLsn, limitLsn: recordAfterEndLsn, buffers: [buffer] });
   return { verified, recordAfterEndLsn: next.endLsn > endLsn ? undefined : recordAfterEndLsn };
 }

@@ -50,7 +50,7 @@ export async function checkWal(
   return { endLsn, recordCount, sizeBytes, findings };
 }
 
-/** Findings in consecutive stretches and between them. */
+/** The findings within consecutive stretches, and at the boundaries between them. */
 export function judgeStretches(
   stretches: readonly WalStretch[],
   checked: readonly CheckedStretch[],
@@ -64,7 +64,8 @@ export function judgeStretches(
     const whole = before?.isWhole === true ? before : undefined;
     for (const found of verified.breaks) {
       const isEnd = stretch.limitLsn === undefined;
-      // Damage inside a record that was checked with the stretch before.
+      // Report each break only once. The previous stretch may have found it too, or may have read its last record
+      // beyond this position and found the record intact.
       const isKnown = seen.has(found.lsn) || (whole !== undefined && found.lsn < whole.endLsn);
       seen.add(found.lsn);
       if (!isEnd && !isKnown && !isMissing(found)) findings.push({ kind: 'WalDamaged', at: found });
@@ -84,7 +85,7 @@ export function judgeStretches(
   return findings;
 }
 
-/** State of the chain after a stretch. */
+/** Where the chain of records stands at the end of a stretch, for comparison with the next stretch. */
 interface Passed {
   /** The last record before the limit was complete. */
   readonly isWhole: boolean;
@@ -118,7 +119,7 @@ function judgeSeam(before: Passed | undefined, stretch: WalStretch, verified: Ve
   }
   const expectedLsn = before.lastRecordLsn;
   if (firstRecord === undefined || expectedLsn === undefined || firstRecord.previousLsn === expectedLsn) return [];
-  // Only if everything between the two was readable.
+  // Report the wrong link only if all WAL between the two records was readable.
   if (verified.breaks.some((found) => found.recordLsn < firstRecord.lsn)) return [];
   const { lsn, previousLsn: statedLsn } = firstRecord;
   return [{ kind: 'WalOdd', oddity: { kind: 'PreviousRecord', lsn, statedLsn, expectedLsn } }];

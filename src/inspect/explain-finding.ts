@@ -13,7 +13,8 @@ export type Replica = Pick<TimelineReport, 'id' | 'safekeeperId'>;
 /** Describes a finding, why it matters and what to do about it. */
 export function explainFinding(finding: Finding, { id, safekeeperId }: Partial<Replica> = {}): string {
   if (needOfCopy(finding) === undefined) return describeFinding(finding);
-  // A start checks only as much as it has time for, so the advice names the timeline.
+  // When a pod starts, `restore` checks only as much WAL as it has time for, and might miss this finding. So the advice
+  // names the timeline explicitly.
   const name = id === undefined ? 'TENANT/TIMELINE' : formatTenantTimelineId(id);
   return (
     `${describeFinding(finding)} Stop the safekeeper, and replace the replica with "${MENTIONS.restoreRepair} ${name}". ` +
@@ -27,7 +28,7 @@ export function explainFinding(finding: Finding, { id, safekeeperId }: Partial<R
   );
 }
 
-/** Without the advice to replace the replica. */
+/** Like {@link explainFinding}, but without the advice to replace the replica. */
 export function describeFinding(finding: Finding): string {
   return isOfTimeline(finding) ? explainOfTimeline(finding) : explainOfDirectory(finding);
 }

@@ -84,7 +84,10 @@ export function severityOf(finding: Finding): Severity {
   return NOTICES.has(finding.kind) ? 'Notice' : 'Problem';
 }
 
-/** `Possible`: the replica serves all its WAL, and its peers may be just the same. */
+/**
+ * How sure it is that a replica must be replaced by a peer's copy. `Possible` means that the replica can still serve
+ * all its WAL, and that its peers may have the same finding.
+ */
 export type NeedOfCopy = 'Certain' | 'Possible';
 
 const NEEDS_OF_COPY: Partial<Record<Finding['kind'], NeedOfCopy>> = {
@@ -102,7 +105,10 @@ const NEEDS_OF_COPY: Partial<Record<Finding['kind'], NeedOfCopy>> = {
   CommitInsideRecord: 'Certain',
 };
 
-/** Undefined unless a peer's copy mends it. `inspect` advises a repair for these, and `restore` makes it. */
+/**
+ * Undefined unless replacing the replica with a peer's copy would fix the finding. For such findings, `inspect` advises
+ * a repair, and `restore` performs it.
+ */
 export function needOfCopy({ kind }: Finding): NeedOfCopy | undefined {
   return NEEDS_OF_COPY[kind];
 }

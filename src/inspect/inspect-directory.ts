@@ -102,8 +102,8 @@ export async function* inspectDirectory(
 }
 
 /**
- * Files may change during the inspection, even by a process in another container that this one cannot see. So a problem
- * must be found twice.
+ * Inspects a timeline. If that finds a problem, inspects it again and returns the second result, because files may
+ * change while they are read. That can happen even if no safekeeper is visible, as it may run in another container.
  */
 async function inspectTwice(
   inspection: TimelineInspection,
@@ -132,7 +132,10 @@ class MisplacedTimelines {
     }
   }
 
-  /** Timelines that exist under their own name as well, or more than once. */
+  /**
+   * Finds timelines that more than one directory claims: a misplaced directory and the timeline's own, or several
+   * misplaced ones.
+   */
   async twins(files: FileSystem, dataDirectory: string): Promise<DirectoryFinding[]> {
     const findings: DirectoryFinding[] = [];
     for (const { id, paths } of this.pathsById.values()) {
@@ -184,7 +187,7 @@ async function listTimelines(
   return ids;
 }
 
-/** Follows links. A broken one matters if its name is an id. */
+/** Resolves the symbolic links among `entries`. Reports a broken link if its name is a tenant or timeline id. */
 async function followOrReport(
   files: FileSystem,
   directory: string,
@@ -268,7 +271,10 @@ async function* inSlidingWindow<Item, Output>(
   }
 }
 
-/** The failure is reported when its turn has come. */
+/**
+ * Starts `work`, and keeps an early failure from being an unhandled rejection. The caller gets the failure when it
+ * awaits the result.
+ */
 function begin<Item, Output>(item: Item, work: (item: Item) => Promise<Output>): Promise<Output> {
   const output = work(item);
   output.catch(() => undefined);

@@ -133,7 +133,10 @@ async function inspectWal(
   };
 }
 
-/** Lists the segments again before it reports a problem: the WAL may have grown by many while it was read. */
+/**
+ * Judges the listed segment files. Before it reports a problem, it lists them again, because a running safekeeper may
+ * have added many segments while the WAL was read.
+ */
 async function judgeListed(
   files: FileSystem,
   path: string,
@@ -150,7 +153,7 @@ async function judgeListed(
 }
 
 interface ReadWal extends Pick<WalReport, 'endLsn' | 'checked'> {
-  /** End of the files that an incomplete record at the end of the WAL may need. */
+  /** The LSN up to which an incomplete record at the end of the WAL may extend. Segment files may exist up to there. */
   readonly reachLsn: Lsn;
 }
 

@@ -8,7 +8,7 @@ import {
 } from '../safekeeper/control-file/uploaded-segment.ts';
 import type { TimelineFinding } from './finding.ts';
 
-/** Findings in a readable control file and its place. */
+/** Checks a decoded control file: that it is consistent, and that it belongs to this directory and this safekeeper. */
 export function judgeControlFile(
   controlFile: ControlFile,
   id: TenantTimelineId,

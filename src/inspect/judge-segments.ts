@@ -12,9 +12,10 @@ import type { TimelineFinding } from './finding.ts';
 import { describeSegments, gapsIn, runsOf, type SegmentFile } from './segment-files.ts';
 
 /**
- * Findings in the names and sizes of a timeline's segments when the WAL ends at `endLsn`: missing segments, gaps, wrong
- * sizes, two files for one segment, impossible segments. Up to `reachLsn` there may be files of an incomplete record.
- * There is one finding for each gap or file, however many segments are missing.
+ * Checks the names and sizes of a timeline's segment files, given that the WAL ends at `endLsn`. Finds missing
+ * segments, gaps, wrong sizes, two files for one segment, and segments after the end of the WAL. Files up to `reachLsn`
+ * are allowed, because they may hold an incomplete last record. There is one finding for each gap or file, however many
+ * segments are missing.
  */
 export function judgeSegments(
   controlFile: ControlFile,
@@ -54,7 +55,10 @@ export function judgeSegments(
   return findings;
 }
 
-/** Whether the run contains neither a required segment nor one that precedes them without a gap. */
+/**
+ * Whether `run`, a range of consecutive segments, is leftover old WAL: it lies before the required segments, with a gap
+ * in between. If no segment is required, that holds for every run but the last.
+ */
 export function isApart(run: SegmentRange, runs: readonly SegmentRange[], required: SegmentRange | undefined): boolean {
   return required === undefined ? run !== runs.at(-1) : run.last + 1n < required.first;
 }

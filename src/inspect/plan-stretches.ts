@@ -7,15 +7,17 @@ import { type SegmentRange, segmentStart } from '../safekeeper/wal/wal-segment.t
 import { CLUSTER_SEGMENT_BYTES } from '../safekeeper/wal/wal-walk.ts';
 
 /**
- * Large enough that a request to another thread costs nothing, small enough that all threads end at about the same
- * time.
+ * Large enough that the cost of handing a stretch to another thread is negligible, and small enough that all threads
+ * finish at about the same time.
  */
 const STRETCH_BYTES = 64 * 1024 * 1024;
 
 /**
- * Divides the WAL of consecutive segments into stretches that can be read in parallel, in order; each begins at the
- * limit of the one before. One cut is at commit_lsn, which must be a record boundary, so that the last stretch, which
- * has no limit, finds the end of the WAL as a safekeeper does. If commit_lsn is elsewhere there is no such stretch.
+ * Divides the WAL of consecutive segments into stretches that can be read in parallel. They are returned in order, and
+ * each begins at the limit of the previous one.
+ *
+ * If commit_lsn lies within `run`, the last stretch begins there and has no limit, so that it finds the end of the WAL
+ * as a safekeeper does. commit_lsn must be a record boundary.
  */
 export function planStretches(controlFile: ControlFile, run: SegmentRange): WalStretch[] {
   const { walSegmentSize, pgVersion, systemId } = controlFile.server;
@@ -55,7 +57,9 @@ export function lastCommittedPage(controlFile: ControlFile): WalStretch | undefi
 }
 
 /**
- * A switch record may leave a file without content, in which no record starts; the smallest such segment has 16 MiB.
+ * The LSN at which the stretch that begins at `at` ends. It is always a multiple of the cluster's segment size of 16
+ * MiB, even if the files are smaller. A cut elsewhere could fall into the unused space after a switch record, where no
+ * record starts.
  */
 function nextCut(at: Lsn, walSegmentSize: number): Lsn {
   const size = BigInt(Math.max(STRETCH_BYTES, walSegmentSize));

@@ -33,13 +33,13 @@ export interface PartialUpload {
 export interface RemoteWal {
   /** Whole segments, in order. */
   readonly ranges: readonly WalRange[];
-  /** The furthest first. */
+  /** The partial segments, with the highest flush LSN first. */
   readonly partials: readonly PartialUpload[];
-  /** The last WAL without a gap; undefined when there is none. */
+  /** The last range of WAL without a gap, with the partial segment that continues it. Undefined if there is no WAL. */
   readonly last: StoredWal | undefined;
-  /** Where that ends. */
+  /** The LSN at which `last` ends, including its partial segment. */
   readonly endLsn: Lsn | undefined;
-  /** Objects with other names or sizes. */
+  /** The number of objects that are neither whole nor partial segments, judged by name and size. */
   readonly otherCount: number;
 }
 
@@ -50,16 +50,19 @@ export interface StoredWal {
   readonly toLsn: Lsn;
   /** In bytes. */
   readonly walSegmentSize: number;
-  /** The segment after them, from the safekeeper with the most advanced log. */
+  /** The partial segment that follows the whole segments. Of several, the one with the highest term, then flush LSN. */
   readonly partial: PartialUpload | undefined;
 }
 
 const USUAL_SEGMENT_BYTES = 16 * 1024 * 1024;
-/** Objects that were copied together have about the same time, in any order. */
+/**
+ * Modification times that differ by no more than this say nothing about the order of two uploads. Objects that were
+ * copied together get about the same time, in any order.
+ */
 export const SAME_TIME_MS = 2_000;
 const CONTENT = /^[0-9A-F]{24}_([0-9]{1,20})_([0-9A-F]{16})_([0-9A-F]{16})$/;
 
-/** Reads names and sizes only. Failures are those of the remote storage. */
+/** Lists a timeline's objects in remote storage, without reading their content. Throws the failures of `storage`. */
 export async function readRemoteWal(
   storage: RemoteStorage,
   id: TenantTimelineId,
@@ -108,7 +111,7 @@ function toRanges(whole: ReadonlyArray<{ readonly name: string; readonly sizeByt
   return ranges;
 }
 
-/** A partial segment continues the whole ones when it begins where they end. */
+/** The last range of whole segments, with the best partial segment among those that begin where the range ends. */
 function lastOf(
   ranges: readonly WalRange[],
   partials: readonly PartialUpload[],
@@ -123,14 +126,17 @@ function lastOf(
   const toLsn = range?.toLsn ?? (furthest === undefined ? undefined : startOf(furthest));
   if (toLsn === undefined) return undefined;
   const following = withoutStale(partials.filter((partial) => startOf(partial) === toLsn));
-  // The later term first: a longer log of an earlier one may end in WAL that was given up.
+  // Prefer the higher term to the longer WAL. The longer WAL of a lower term may end in records that were discarded.
   const [partial] = following.sort((a, b) => Number(b.term - a.term) || Number(b.flushLsn - a.flushLsn));
   return { fromLsn: range?.fromLsn ?? toLsn, toLsn, walSegmentSize, partial };
 }
 
 /**
- * Leaves out uploads from before the timeline was lost and created again. Nobody deletes them, and their terms say
- * nothing about the new log. `beginnings` has, for an upload, the later uploads that are proven to be only a beginning of its log.
+ * Removes the uploads that date from before the timeline was lost and created again. Nothing deletes those objects, and
+ * their terms cannot be compared with the terms of the new history. Returns all uploads if all seem stale.
+ *
+ * `beginnings` maps an upload to the later uploads that are proven to hold only a prefix of its WAL. Those later
+ * uploads do not make it stale.
  */
 export function withoutStale(
   partials: readonly PartialUpload[],
@@ -142,7 +148,7 @@ export function withoutStale(
   return current.length > 0 ? current : [...partials];
 }
 
-/** Whether the names and times suggest that `one` belongs to a newer log than `other`. */
+/** Whether the names and modification times suggest that `one` belongs to a newer history than `other`. */
 export function supersedes(one: PartialUpload, other: PartialUpload): boolean {
   const laterByMs = one.modifiedMs === undefined ? 0 : one.modifiedMs - (other.modifiedMs ?? one.modifiedMs);
   if (Math.abs(laterByMs) <= SAME_TIME_MS) return contradicts(other, one);
@@ -151,12 +157,15 @@ export function supersedes(one: PartialUpload, other: PartialUpload): boolean {
   );
 }
 
-/** In one log a later term has everything that an earlier one has committed. */
+/**
+ * Whether two uploads cannot belong to the same history. Within one history, a higher term has all WAL that a lower
+ * term has committed.
+ */
 function contradicts(later: PartialUpload, earlier: PartialUpload): boolean {
   return later.term > earlier.term && later.flushLsn < earlier.commitLsn;
 }
 
-/** The size with which the segment's name fits its position. */
+/** Infers the segment size from a partial segment: the size for which its name matches its flush LSN. */
 function segmentSizeOf({ name, flushLsn }: PartialUpload): number | undefined {
   const sizes = [USUAL_SEGMENT_BYTES];
   for (let size = limits.walSegmentSizeMin; size <= limits.walSegmentSizeMax; size *= 2) sizes.push(size);

@@ -5,7 +5,7 @@ import { type DirectoryFinding, severityOf, type TimelineFinding } from './findi
 
 /** The WAL of one timeline, as far as it was readable. */
 export interface WalReport {
-  /** End of the WAL; for an offloaded timeline, its end at that time. */
+  /** End of the WAL. For an offloaded timeline, the LSN at which it was offloaded. */
   readonly endLsn: Lsn;
   /** Number of existing and of required segments. */
   readonly segmentCount: number;
@@ -17,7 +17,7 @@ export interface WalReport {
 export interface TimelineReport {
   /** The ids in the name of the directory. */
   readonly id: TenantTimelineId;
-  /** Of the data directory, if it has one. */
+  /** The id in the data directory's `safekeeper.id`, if there is one. */
   readonly safekeeperId?: SafekeeperId | undefined;
   readonly path: string;
   readonly controlFile: { readonly version: number; readonly content: ControlFile } | undefined;

@@ -30,7 +30,7 @@ export async function listSegmentFiles(
     const parsed = parseSegmentFileName(name, walSegmentSize);
     if (parsed === undefined) return undefined;
     const status = kind === 'File' ? await files.status(join(directory, name)) : undefined;
-    // Removed since it was listed, because nobody needs it any more.
+    // The file was removed since the listing, as a safekeeper does with WAL that is no longer needed.
     if (kind === 'File' && status === undefined) return undefined;
     return { name, ...parsed, sizeBytes: status?.sizeBytes };
   });
@@ -38,9 +38,9 @@ export async function listSegmentFiles(
 }
 
 /**
- * Combines a list from before the WAL was read with one from after it, while a safekeeper may be writing and removing
- * segments. Up to `lastSegment`, where the WAL was seen to end, one list is enough; after that a segment must be in
- * both.
+ * Merges two listings of the segments, taken before and after the WAL was read. A safekeeper may have written and
+ * removed segments in between. A segment up to `lastSegment`, where the WAL was seen to end, counts if it is in either
+ * listing. A later segment counts only if it is in both.
  */
 export function combineLists(
   before: readonly SegmentFile[],
@@ -53,7 +53,7 @@ export function combineLists(
   return [...removed, ...present].sort(bySegment);
 }
 
-/** Consecutive segments that exist as files, sorted. Memory depends on the number of gaps. */
+/** Groups the sorted segment files into runs: ranges of consecutive segments. Memory grows with the number of gaps. */
 export function runsOf(segmentFiles: readonly SegmentFile[]): SegmentRange[] {
   const runs: Array<{ readonly first: SegmentNumber; last: SegmentNumber }> = [];
   for (const { segment, sizeBytes } of segmentFiles) {

@@ -61,13 +61,13 @@ export class StretchThreads implements StretchChecker, AsyncDisposable {
       const at = this.idle.indexOf(worker);
       if (at >= 0) this.idle.splice(at, 1);
     };
-    // The caller that waits for a response gets the error, too. Without a listener it would end the process.
+    // An `error` event without a listener would end the process. `ask` also receives the error, and reports it.
     worker.on('error', forget);
     worker.on('exit', forget);
     return worker;
   }
 
-  /** A thread that failed or was abandoned is not used again. */
+  /** Sends a job to a worker and waits for the result. If this throws, `check` does not use the worker again. */
   private async ask(worker: Worker, job: StretchJob, signal: AbortSignal): Promise<StretchAnswer> {
     const ended = new AbortController();
     const gone = once(worker, 'exit', { signal: ended.signal }).then(([code]) => {
@@ -87,14 +87,14 @@ export class StretchThreads implements StretchChecker, AsyncDisposable {
   }
 }
 
-/** Result of a thread to a job. */
+/** A worker thread's response to a job. */
 export type StretchAnswer =
   | { readonly kind: 'Checked'; readonly checked: CheckedStretch }
   | { readonly kind: 'Failed'; readonly reason: string; readonly problem: string };
 
 /** Program of a thread of `StretchThreads`: does one job after another until it is terminated. */
 export function answerJobs(port: NonNullable<typeof parentPort>): void {
-  // One is enough, because nothing can be read while this thread is scanning.
+  // One buffer is enough: this thread's reads block, so it cannot read ahead while it scans.
   const [buffer] = allocateWalBuffers();
   port.on('message', (job: StretchJob) => {
     void checkStretch(openBlocking(job.directory), job.stretch, [buffer], NEVER_ABORTED).then(

@@ -15,10 +15,13 @@ import { AzureHttp, UNUSED_PROXY } from './azure-http.ts';
 import type { AzureLocation } from './location.ts';
 import type { StorageService } from './service-storage.ts';
 
-/** The pause before the third attempt. The second one follows at once, and the SDK would wait 16 times as long. */
+/**
+ * The base of the SDK's exponential backoff, and so the pause before the third attempt. The second attempt follows at
+ * once. The SDK's default is 4 seconds.
+ */
 const RETRY_DELAY_MS = 250;
 const COPY_POLL_MS = 500;
-/** HTTP status of a range that begins where the object has ended. */
+/** The HTTP status for a range that starts at or after the end of the object. */
 const PAST_THE_END = 416;
 
 /** Import this module only when needed: the SDK takes a third of a second to load. */
@@ -43,11 +46,11 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
     copy: async (from, to, abortSignal) => {
       const target = client.getBlobClient(to);
       const copy = await target.beginCopyFromURL(client.getBlobClient(from).url, { abortSignal });
-      // Within an account the copy is normally whole with the first response.
+      // Within one storage account, a copy is normally complete by the first response. Otherwise, poll its status.
       for (let status = copy.isDone() ? 'success' : 'pending'; status !== 'success';) {
         if (status !== 'pending') throw new Error(`the copy has ended as ${status}`);
         await sleep(COPY_POLL_MS, undefined, { signal: abortSignal });
-        // Without a status another upload has replaced the copy.
+        // If the blob has no copy status, another upload has replaced the copy. That counts as success.
         ({ copyStatus: status = 'success' } = await target.getProperties({ abortSignal }));
       }
     },
@@ -71,7 +74,8 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
       }
     },
     list: async (prefix, continuationToken, abortSignal) => {
-      // The default format is Arrow, which the SDK reads as a stream, so that our client's limit on a response's size would not apply.
+      // The default format is Arrow, which the SDK reads as a stream, so that our client's limit on a response's size
+      // would not apply.
       const responseFormat = StorageResponseFormat.Xml;
       const objects = client.listBlobsByHierarchy('/', { prefix, abortSignal, includeCopy: true, responseFormat });
       const pages = objects.byPage(continuationToken === undefined ? {} : { continuationToken });
@@ -92,12 +96,17 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
   };
 }
 
-/** The target of a copy exists, without content, while the copy is being made and after it has failed. */
+/**
+ * Whether a blob has its content. The target of a copy exists, but is empty, while the copy runs or if it has failed.
+ */
 function isWhole(copyStatus: CopyStatusType | undefined): boolean {
   return copyStatus === undefined || copyStatus === 'success';
 }
 
-/** The SDK continues after the last byte a few times, and then throws an error without a code. */
+/**
+ * Turns an interrupted download into a network error. The SDK resumes such a download a few times, and then throws an
+ * error that has no code to classify it by.
+ */
 function cutOff(cause: unknown): never {
   const options = { code: RestError.REQUEST_SEND_ERROR };
   throw Object.assign(new RestError('the connection always breaks before the end of the response', options), { cause });

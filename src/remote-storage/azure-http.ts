@@ -6,15 +6,21 @@ import { NEVER_ABORTED } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { flatHeaders, ServiceHttp, type ServiceRequest } from './service-http.ts';
 
-/** The SDK would read a proxy from the environment, and refuse one without a scheme. Our HTTP client finds its own. */
+/**
+ * A dummy proxy, which is never contacted. Without it, the SDK would read the proxy from the environment, and reject
+ * one that has no scheme. Our HTTP client reads the proxy from the environment itself.
+ */
 export const UNUSED_PROXY = { host: 'http://unused.invalid', port: 1 };
 
-/** What both kinds of requests of the Azure SDK have. The operations in use send no streamed bodies. */
+/**
+ * The fields that requests of the SDK's storage and identity libraries share. The operations that we use send no
+ * streamed bodies.
+ */
 interface SdkRequest {
   readonly method: string;
   readonly url: string;
   readonly body?: unknown;
-  /** 0 without one. */
+  /** In milliseconds; 0 means no timeout. */
   readonly timeout: number;
   readonly abortSignal?: unknown;
   /** With these statuses the response is wanted as a stream. Infinity stands for every status. */
@@ -35,7 +41,8 @@ export class AzureHttp {
   readonly forStorage: NonNullable<StoragePipelineOptions['httpClient']> = {
     sendRequest: async (request) => {
       const { headers, ...answer } = await this.send(request, request.headers.toJson());
-      // Other servers may respond with any status, for example with the page of a login.
+      // A wrong endpoint may respond with a success status, for example with a login page. Azure's responses have
+      // `x-ms-request-id`.
       if (answer.status < 400 && headers['x-ms-request-id'] === undefined) {
         answer.readableStreamBody?.destroy();
         throw new Error('the response does not come from Azure Blob Storage: is the endpoint right?');
@@ -73,7 +80,7 @@ export class AzureHttp {
       return await this.receive(sent, request.streamResponseStatusCodes ?? new Set(), signal);
     } catch (cause) {
       if (signal.aborted || !(cause instanceof Failure)) throw cause;
-      // The SDK only repeats requests after errors of its own.
+      // Convert the failure to a `RestError`, because the SDK retries only after its own kinds of error.
       throw Object.assign(new RestError(describeError(cause), { code: RestError.REQUEST_SEND_ERROR }), { cause });
     }
   }

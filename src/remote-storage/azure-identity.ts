@@ -2,8 +2,9 @@ import { DefaultAzureCredential, type TokenCredential } from '@azure/identity';
 import { type AzureHttp, UNUSED_PROXY } from './azure-http.ts';
 
 /**
- * The identity that Azure's own programs would use here: an application's in the environment, that of the workload, the
- * machine's, or the one a person has logged in with. Import this module only when needed: the library has a megabyte.
+ * The identity that Azure's own tools would use: an application's credentials in the environment, a workload identity,
+ * the machine's managed identity, or a person's login. Import this module only when needed, because the library is a
+ * megabyte in size.
  */
 export function defaultIdentity(http: AzureHttp): TokenCredential {
   let unreachable: unknown;
@@ -13,15 +14,16 @@ export function defaultIdentity(http: AzureHttp): TokenCredential {
         try {
           return await http.forIdentity.sendRequest(request);
         } catch (error) {
-          // The login service has TLS. The metadata service of a machine has not, and is missing on most machines.
+          // Remember only a failure to reach the login service, which uses HTTPS. The machine's metadata service uses
+          // plain HTTP, and most machines do not have one.
           if (request.url.startsWith('https:')) unreachable = error;
           throw error;
         }
       },
     },
     proxyOptions: UNUSED_PROXY,
-    // The address of the login service comes from this program's environment, like the identity itself. To have it
-    // confirmed by the public cloud fails in private ones.
+    // Do not ask Azure's public cloud to validate the login service's address, because that fails in private clouds.
+    // The address comes from this program's environment, like the identity itself.
     disableInstanceDiscovery: true,
   });
   return {
@@ -30,7 +32,8 @@ export function defaultIdentity(http: AzureHttp): TokenCredential {
       try {
         return await credential.getToken(scopes, options);
       } catch (error) {
-        // The SDK's error does not tell that apart from an identity that is refused.
+        // Prefer the network error. The SDK's error does not distinguish an unreachable login service from a rejected
+        // identity.
         throw unreachable ?? error;
       }
     },

@@ -3,7 +3,7 @@ import type { AzureLocation } from './location.ts';
 import type { RemoteStorage } from './remote-storage.ts';
 import { type ServiceProblem, ServiceStorage } from './service-storage.ts';
 
-/** The second one comes from copies whose source is missing. */
+/** Azure's error codes for a missing object. A copy whose source is missing gives `CannotVerifyCopySource`. */
 const MISSING_OBJECT_CODES: readonly string[] = ['BlobNotFound', 'CannotVerifyCopySource'];
 const NO_IDENTITY_ERRORS: readonly string[] = ['CredentialUnavailableError', 'AggregateAuthenticationError'];
 const NO_CREDENTIALS = 'AZURE_STORAGE_ACCESS_KEY is not set, and no identity can be used';
@@ -26,11 +26,14 @@ interface SdkError {
   readonly name?: string;
   readonly code?: string;
   readonly statusCode?: number;
-  /** The response to HEAD has no body, and its code in a header. */
+  /** The response to a HEAD request has no body. Its error code comes in a header, which the SDK puts here. */
   readonly details?: { readonly errorCode?: string };
 }
 
-/** By the service's error code and HTTP status. Without a status there was no response, or no request. */
+/**
+ * Classifies an error of the SDK by Azure's error code and the HTTP status. An error without a status means that no
+ * response arrived, or that no request was sent.
+ */
 function explain(error: unknown): ServiceProblem {
   const failure = connectionFailure(error);
   if (failure !== undefined) return { kind: 'NoAnswer', what: describeError(failure) };
@@ -46,7 +49,7 @@ function explain(error: unknown): ServiceProblem {
   return { kind: 'Refused', what, status };
 }
 
-/** The error of our HTTP client that an error of the SDK comes from, if it does. */
+/** The Failure of our HTTP client among the causes of an SDK error, if there is one. */
 function connectionFailure(error: unknown): Failure | undefined {
   for (let current = error; current instanceof Error; current = current.cause)
     if (current instanceof Failure) return current;

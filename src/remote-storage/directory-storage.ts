@@ -19,9 +19,9 @@ const TEMP_SUFFIX = '___temp';
 const METADATA_SUFFIX = '.metadata';
 
 /**
- * Remote storage in a directory, for example a mounted volume: an object is a file at its key. Like safekeepers it
- * writes no `<key>.metadata` for copies, only uploads have that. `random` returns digits that make the name of a temp
- * file unique.
+ * Remote storage in a directory, for example a mounted volume. Each object is a file whose path is its key. As with
+ * safekeepers, a copy gets no `<key>.metadata` file; only uploads have one. `random` returns digits that make the name
+ * of a temp file unique.
  */
 export class DirectoryStorage implements RemoteStorage {
   readonly description: string;
@@ -85,7 +85,7 @@ export class DirectoryStorage implements RemoteStorage {
     }
   }
 
-  /** Without the metadata of uploads, and without unfinished ones. */
+  /** Skips `.metadata` files and unfinished uploads. */
   async *list(prefix: string, signal: AbortSignal): AsyncGenerator<RemoteObject> {
     try {
       if (!(await this.hasDirectory(prefix))) return;

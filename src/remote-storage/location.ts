@@ -30,7 +30,9 @@ export interface AzureLocation {
   readonly container: string;
   /** Prefix of every key, without slashes at its ends; may be empty. */
   readonly prefix: string;
-  /** `http` or `https` URL of the account's blob service, without a slash at its end; undefined for the public cloud. */
+  /**
+   * `http` or `https` URL of the account's blob service, without a slash at its end; undefined for the public cloud.
+   */
   readonly endpoint: string | undefined;
 }
 
@@ -39,7 +41,10 @@ export type RemoteStorageLocation = DirectoryLocation | S3Location | AzureLocati
 const REMOTE_STORAGE_FORM =
   'file:///absolute/path, s3://bucket/prefix?region=…&endpoint=https://…&path-style=true ' +
   'or azure://account/container/prefix?endpoint=https://…, or the TOML table of a safekeeper';
-/** `/region=eu` may be a part of a prefix. */
+/**
+ * Matches a URL parameter that has ended up in the path by mistake, as in `s3://wal/p;endpoint=…`. `region=` matches
+ * only after a comma, a semicolon or a space, because `/region=eu` can be a legitimate part of a key prefix.
+ */
 const STRAY_PARAMETER = /(endpoint|path-style)=|([,;]|%20)region=/i;
 const ENDPOINT = /^https?:\/\/[^/?#@]+(\/[^?#@]*)?$/;
 /** Google Cloud Storage allows underscores, and old buckets of AWS have capitals, too. */
@@ -48,10 +53,11 @@ const ACCOUNT = /^[a-z0-9]{3,24}$/;
 const CONTAINER = /^(?=.{3,63}$)[a-z0-9]+(-[a-z0-9]+)*$/;
 
 /**
- * Parses a safekeeper's table, `file:///path`, `s3://bucket[/prefix][?region=…&endpoint=…&path-style=true|false]` or
- * `azure://account/container[/prefix][?endpoint=…]`. With an endpoint the path style is the default of S3, because few
- * services other than AWS have a host name for each bucket. Throws a Failure `InvalidRemoteStorage` that names the
- * accepted forms.
+ * Parses a safekeeper's `--remote-storage` TOML table, `file:///path`,
+ * `s3://bucket[/prefix][?region=…&endpoint=…&path-style=true|false]` or
+ * `azure://account/container[/prefix][?endpoint=…]`. If an S3 location has an endpoint, `path-style` defaults to true,
+ * because few services other than AWS have a host name for each bucket. Throws a Failure `InvalidRemoteStorage` that
+ * names the accepted forms.
  */
 export function parseRemoteStorageLocation(given: string): RemoteStorageLocation {
   const text = isSafekeeperTable(given) ? urlOfTable(given) : withQueryMark(given.trim());
@@ -74,7 +80,10 @@ export function isRemoteStorage(text: string): boolean {
   return /^(s3|azure|file|gc?s):/i.test(text) || isSafekeeperTable(text);
 }
 
-/** `prefix&endpoint=…` would be a valid prefix, at the default service. */
+/**
+ * Corrects mixed-up `?` and `&` before parameters. Otherwise `s3://wal/p&endpoint=…` would be accepted as a key prefix,
+ * and requests would go to the default endpoint.
+ */
 function withQueryMark(text: string): string {
   const [path, ...parameters] = text.split(/[?&](?=[\w-]+=)/);
   return parameters.length === 0 ? text : `${path}?${parameters.join('&')}`;

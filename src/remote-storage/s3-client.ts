@@ -16,7 +16,7 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
     forcePathStyle,
     maxAttempts: limits.remoteStorageAttemptsMax,
     requestHandler: new S3Http(),
-    // Services send the checksum of the whole object with a part of it.
+    // For a range request, services send the checksum of the whole object, which the range would not match.
     responseChecksumValidation: 'WHEN_REQUIRED',
   });
   const read: StorageService['read'] = async (key, position, sizeBytes, abortSignal) => {
@@ -43,7 +43,8 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
       const { CopyObjectResult: copy } = await client.send(command, { abortSignal });
       if (copy?.ETag === undefined && copy?.LastModified === undefined) throw notFromS3('does not confirm the copy');
     },
-    // The response to HEAD would not tell a missing bucket from a missing object, nor why access is denied.
+    // Read one byte instead of using HEAD. A response to HEAD has no body, so it does not distinguish a missing bucket
+    // from a missing object, nor say why access is denied.
     find: async (key, abortSignal) => {
       await read(key, 0, 1, abortSignal);
     },
@@ -64,7 +65,10 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
   };
 }
 
-/** The SDK takes any response with status 200 for a success, also the page of a console or of a login. */
+/**
+ * The error for a response that has status 200 but not the expected content. The SDK treats any such response as a
+ * success, even a web console or a login page.
+ */
 function notFromS3(problem: string): Error {
   return new Error(`the response ${problem}: is it the address of an S3 service?`);
 }

@@ -40,7 +40,10 @@ export class S3Http {
     return { response: { statusCode: status, headers: flatHeaders(headers), body } };
   }
 
-  /** Content of objects is binary and has a range; everything else is text. */
+  /**
+   * Streams the response to a request with a `Range` header, which is binary object content. All other responses are
+   * read as text.
+   */
   private async send(request: ServiceRequest, signal: AbortSignal) {
     const hasRange = Object.keys(request.headers ?? {}).some((name) => name.toLowerCase() === 'range');
     if (!hasRange) {

@@ -19,7 +19,10 @@ export function openS3(location: S3Location): RemoteStorage {
   });
 }
 
-/** By the service's error code and HTTP status. Without a status there was no response, or no request. */
+/**
+ * Classifies an error of the SDK by the service's error code and the HTTP status. An error without a status means that
+ * no response arrived, or that no request was sent.
+ */
 function explain(error: unknown): ServiceProblem {
   const name = error instanceof Error ? error.name : '';
   const isCoded = !(error instanceof Failure) && name !== 'Error';

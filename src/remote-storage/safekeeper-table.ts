@@ -43,7 +43,7 @@ export function urlOfTable(text: string): string {
   }
   if ('bucket_name' in table) {
     const place = `${path('bucket_name')}/${path('prefix_in_bucket')}`;
-    // That is how safekeepers tell Google Cloud Storage from S3.
+    // Safekeepers treat a bucket without a region and an endpoint as Google Cloud Storage, and any other as S3.
     return region === undefined && endpoint === undefined ? `gs://${place}` : `s3://${place}?${query}`;
   }
   if (!('container_name' in table)) throw invalid('it needs local_path, bucket_name or container_name');
@@ -54,20 +54,20 @@ export function urlOfTable(text: string): string {
 }
 
 function parseTable(text: string): Table {
-  // No shell removes the quotes around an argument in a manifest.
+  // Remove outer quotes. In a Kubernetes manifest, no shell strips them from the argument.
   const toml = text.trim().replace(/^(["'])(.*)\1$/s, '$2');
   let document: Table;
   try {
     document = parse(toml.startsWith('{') ? `remote_storage = ${toml}` : toml);
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
-    // Later lines quote the text, which may hold a key.
+    // Use only the first line of the error. The others quote the input, which may contain a secret.
     const [why] = error.message.split('\n');
     throw invalid(`${why}; write it like "{bucket_name='wal', bucket_region='eu-west-1'}", with all quotes`);
   }
   const table = typeof document['remote_storage'] === 'object' ? (document['remote_storage'] as Table) : document;
   for (const key of Object.keys(table).filter((each) => !KEYS.includes(each))) {
-    // Ignoring a mistyped key would lead to another place.
+    // Reject an unknown key that resembles a known one. Ignoring such a typo would select a different location.
     const meant = [...nearNames(key, KEYS), ...KEYS.filter((known) => known.includes(key) || key.includes(known))];
     if (meant.length > 0) throw invalid(`the key ${key} is not known${didYouMean([...new Set(meant)])}`);
   }

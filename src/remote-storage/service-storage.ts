@@ -12,7 +12,10 @@ import {
 
 const ACCESS_DENIED_STATUSES: readonly number[] = [401, 403];
 
-/** The requests that remote storage needs, by whole keys. Errors are those of the service's library. */
+/**
+ * The operations that {@link ServiceStorage} needs from a cloud service. Keys include the location's prefix. Errors are
+ * those of the service's SDK.
+ */
 export interface StorageService {
   /** Returns when the copy is complete. */
   copy(from: string, to: string, abortSignal: AbortSignal): Promise<void>;
@@ -26,7 +29,7 @@ export interface StorageService {
 }
 
 export interface ObjectPage {
-  /** Their names are whole keys. */
+  /** Each `name` is the object's full key, including the prefix. */
   readonly objects: readonly RemoteObject[];
   /** Undefined on the last page. */
   readonly nextToken: string | undefined;
@@ -45,12 +48,12 @@ export interface ServiceStorageOptions {
   readonly description: string;
   /** Prefix of every key, without slashes at its ends; may be empty. */
   readonly prefix: string;
-  /** Called with the first operation. */
+  /** Called once, when the first operation starts. */
   readonly connect: () => Promise<StorageService>;
   readonly explain: (error: unknown) => ServiceProblem;
 }
 
-/** Remote storage in a service that makes the copies itself. Its library is loaded with the first operation. */
+/** Remote storage in a cloud service, which copies objects on the server side. The SDK is loaded on first use. */
 export class ServiceStorage implements RemoteStorage {
   readonly description: string;
   private readonly options: ServiceStorageOptions;
@@ -131,7 +134,7 @@ export class ServiceStorage implements RemoteStorage {
     if (kind === 'NoCredentials') return remoteStorageAccessDenied(this, what, cause);
     if (kind === 'NoAnswer') return remoteStorageUnreachable(this, what, cause);
     if (status === undefined) return remoteStorageFailed(this, what, cause);
-    // S3 responds the same for a missing object when the credentials do not include permission to list the bucket.
+    // Name the key, because S3 also denies access to a missing object if the credentials may not list the bucket.
     if (ACCESS_DENIED_STATUSES.includes(status)) return remoteStorageAccessDenied(this, `${what} (${key})`, cause);
     if (status === 429 || status >= 500) return remoteStorageUnreachable(this, what, cause);
     return remoteStorageFailed(this, what, cause);

@@ -11,13 +11,15 @@ import { decodeResponse, decoders } from './http-api/wire.ts';
 
 /** A tenant, or one of its shards, that is attached to a pageserver. */
 export interface Shard {
-  /** As in paths: `TENANT`, or `TENANT-0102` for the second of two. */
+  /** The id as it appears in API paths: `TENANT` without shards, or `TENANT-0102` for the second of two shards. */
   readonly id: string;
   readonly tenantId: TenantId;
   readonly number: number;
   /** At least 1. */
   readonly count: number;
-  /** Of two attachments the higher one counts. */
+  /**
+   * The attachment's generation. If two pageservers have the shard attached, the one with the higher generation counts.
+   */
   readonly generation: number;
   readonly isActive: boolean;
 }
@@ -31,11 +33,14 @@ export interface ShardTimeline {
   readonly lastRecordLsn: Lsn;
   readonly flushedLsn: Lsn;
   readonly uploadedLsn: Lsn;
-  /** The previous record is known, or a branch begins here. */
+  /**
+   * Whether Postgres can start at `lastRecordLsn`: the pageserver knows the previous record, or the timeline is a
+   * branch that begins there.
+   */
   readonly isStartable: boolean;
   readonly pgVersion: number;
   readonly ancestor: BranchPoint | undefined;
-  /** Wall time of the pageserver's start, if it says so. */
+  /** Wall time at which the pageserver started, if its response reports that. */
   readonly startedMs?: number | undefined;
 }
 
@@ -65,8 +70,9 @@ const shards = list(
 );
 
 /**
- * `initdb_lsn` is where initdb's last WAL record, a checkpoint, begins. A new timeline's position is where that record ends. The record has
- * 120 bytes, and a page header of 24 bytes may lie within it. No further record with data fits into this many bytes.
+ * `initdb_lsn` is where initdb's last WAL record, a checkpoint, begins. A new timeline's position is where that record
+ * ends. The record has 120 bytes, and a page header of 24 bytes may lie within it. No further record with data fits
+ * into this many bytes.
  */
 const INITDB_CHECKPOINT_BYTES_MAX = 144n;
 
@@ -84,7 +90,7 @@ const timelines = list(
         (ancestorId === undefined ? position('initdb_lsn') + INITDB_CHECKPOINT_BYTES_MAX : position('ancestor_lsn')),
       lastRecordLsn,
       flushedLsn: position('disk_consistent_lsn'),
-      // The first is 0/0 after a restart.
+      // `remote_consistent_lsn` is 0/0 after a restart of the pageserver, so take the greater of the two.
       uploadedLsn: maxLsn(position('remote_consistent_lsn'), position('remote_consistent_lsn_visible')),
       isStartable: position('prev_record_lsn') !== INVALID_LSN || position('ancestor_lsn') === lastRecordLsn,
       pgVersion: field('pg_version', u32),
@@ -106,9 +112,11 @@ const overrides = record((field) => field('checkpoint_timeout', optional(text, '
 const checkpointTimeout = record((field) => field('tenant_specific_overrides', overrides));
 
 /**
- * The management API of a pageserver. A storage controller has the same routes for a tenant's settings. Every call throws a
- * Failure: `Unreachable` or `DeadlineExceeded` without a response, `CredentialsInvalid` for 401 and 403, `TenantNotFound`
- * for 404, `PageserverRefused` for any other unexpected status, `UnexpectedAnswer` for an unreadable body.
+ * The management API of a pageserver. A storage controller has the same routes for a tenant's settings.
+ *
+ * Calls throw a Failure: `Unreachable` or `DeadlineExceeded` without a response, `CredentialsInvalid` for 401 and 403,
+ * `TenantNotFound` for 404, `PageserverRefused` for any other unexpected status, `UnexpectedAnswer` for an unreadable
+ * body. `timesOf` and `flush` do not throw for any HTTP status.
  */
 export class PageserverClient {
   readonly url: string;
@@ -123,7 +131,7 @@ export class PageserverClient {
     return this.read('/v1/tenant', shards, signal);
   }
 
-  /** Without those that are offloaded. */
+  /** The shard's timelines, except archived ones that the pageserver has offloaded. */
   async timelinesOf(shard: Shard, signal: AbortSignal): Promise<ShardTimeline[]> {
     const path = `/v1/tenant/${shard.id}/timeline`;
     const response = await this.send(path, { method: 'GET' }, signal);
@@ -136,7 +144,10 @@ export class PageserverClient {
     return this.read(`/v1/tenant/${shard.id}/timeline_and_offloaded`, offloaded, signal);
   }
 
-  /** Wall times of the last commit up to `at`, which only shard 0 knows, and of the pageserver's start. */
+  /**
+   * Returns two wall times: that of the last commit up to `at`, and that of the pageserver's start. Only shard 0 knows
+   * commit times.
+   */
   async timesOf(
     shard: Shard,
     timeline: TimelineId,
@@ -161,12 +172,12 @@ export class PageserverClient {
     return (await this.read(`/v1/tenant/${shard.id}/timeline/${timeline}/layer`, layersInMemory, signal)) > 0;
   }
 
-  /** The tenant's own value; empty when it has none. */
+  /** The tenant's override of the setting `checkpoint_timeout`; an empty string if it has none. */
   checkpointTimeout(tenant: TenantId, signal: AbortSignal): Promise<string> {
     return this.read(`/v1/tenant/${tenant}/config`, checkpointTimeout, signal);
   }
 
-  /** The empty value removes the tenant's own. */
+  /** Overrides the setting `checkpoint_timeout` for the tenant. An empty `value` removes the override. */
   async setCheckpointTimeout(tenant: TenantId, value: string, signal: AbortSignal): Promise<void> {
     const body = JSON.stringify({ tenant_id: tenant, checkpoint_timeout: value === '' ? null : value });
     await this.send(
@@ -177,11 +188,11 @@ export class PageserverClient {
   }
 
   /**
-   * Makes the pageserver write the timeline's data from memory to a file, which it then uploads. False if the pageserver refuses: its
-   * position is no longer `position`, the tenant is sharded, or its Neon lacks this route.
+   * Makes the pageserver write the timeline's data from memory to a file, which it then uploads. False if the
+   * pageserver refuses: its position is no longer `position`, the tenant is sharded, or its Neon lacks this route.
    *
-   * Neon's route `checkpoint` exists only in test builds. But `import_wal` is in every build, and ends with the same flush. This request
-   * imports nothing: the archive has no files, and the range of WAL ends before it begins.
+   * Neon's route `checkpoint` exists only in test builds. But `import_wal` is in every build, and ends with the same
+   * flush. This request imports nothing: the archive has no files, and the range of WAL ends before it begins.
    */
   async flush({ tenantId, timelineId }: TenantTimelineId, position: Lsn, signal: AbortSignal): Promise<boolean> {
     const range = `start_lsn=${formatLsn(position)}&end_lsn=${formatLsn(INVALID_LSN)}`;

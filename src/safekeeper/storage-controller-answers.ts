@@ -13,7 +13,10 @@ import { generation } from '../domain/membership.ts';
 import type { Placement } from '../domain/observation.ts';
 import { listField, parseResponse, safekeeperIdField, timelineIdField, u32Field, wire } from './http-api/wire.ts';
 
-/** One schema step for each timeline, because there may be hundreds of thousands. The field `peers` is not needed. */
+/**
+ * Validates a timeline in a single zod step, for speed: the list may have hundreds of thousands. The field `peers` is
+ * not needed.
+ */
 const ownedTimelineField = wire('a timeline with tenant_id and timeline_id of 32 hex digits', (value) => {
   if (typeof value !== 'object' || value === null) return undefined;
   const { tenant_id: tenant, timeline_id: timeline } = value as Readonly<Record<string, unknown>>;
@@ -55,7 +58,10 @@ export function parsePlacement(text: string): Placement {
   return parseResponse(placementSchema, "timeline's safekeepers", text);
 }
 
-/** The tenant's id has a suffix when the tenant is sharded, and everything else is the pageserver's. */
+/**
+ * Reads only `timeline_id` of each timeline. `tenant_id` is not a plain id if the tenant is sharded (it has a suffix),
+ * and the other fields describe the pageserver's state.
+ */
 const timelineInfosField = listField(z.object({ timeline_id: timelineIdField }));
 const withOffloadedSchema = z.object({ timelines: timelineInfosField, offloaded: timelineInfosField });
 

@@ -20,7 +20,7 @@ type Bounds = { readonly timeoutMs: number; readonly bodyBytesMax: number };
 const ONE: Bounds = { timeoutMs: limits.probeTimeoutMs, bodyBytesMax: limits.errorBodyBytesMax };
 /** The controller waits up to 30 s for the safekeepers in each of its steps. */
 const MIGRATION: Bounds = { timeoutMs: 5 * 60_000, bodyBytesMax: limits.errorBodyBytesMax };
-/** From an instance that is starting or stopping, or from a proxy in front of none. */
+/** The HTTP statuses of a storage controller that is starting or stopping, or of a proxy that has no backend. */
 const AWAY: ReadonlySet<number> = new Set([502, 503]);
 const LIST: Bounds = { timeoutMs: limits.timelineListTimeoutMs, bodyBytesMax: limits.timelineListBytesMax };
 
@@ -50,8 +50,9 @@ export class StorageControllerClient {
   }
 
   /**
-   * The safekeepers of a timeline. Needs a token with the scope `admin`. A timeline that is being deleted still has
-   * some. `NotManaged`: the controller knows of no safekeepers of it, which does not mean that it was deleted.
+   * The safekeepers that the controller has assigned to a timeline. Needs a token with the scope `admin`. A timeline
+   * that is being deleted still has safekeepers. `NotManaged` means that the controller knows no safekeepers for the
+   * timeline, and does not prove that the timeline was deleted.
    */
   async locate(timeline: TenantTimelineId, signal: AbortSignal): Promise<Placement | 'NotManaged'> {
     const { tenantId, timelineId } = timeline;
@@ -62,10 +63,12 @@ export class StorageControllerClient {
   }
 
   /**
-   * The timelines that the tenant has, those included that its pageserver has offloaded. Needs a token with the scope
-   * `pageserverapi`. `Detached`: no pageserver has the tenant now, so that nobody can say. That includes a 404: the
-   * controller drops detached tenants from its memory (`maybe_drop_tenant` in its service.rs), and no GET tells them
-   * from deleted ones.
+   * The tenant's timelines, including those that its pageserver has offloaded. Needs a token with the scope
+   * `pageserverapi`.
+   *
+   * `Detached` means that no pageserver has the tenant now, so its timelines are unknown. A 404 also counts as
+   * `Detached`: the controller drops detached tenants from its memory (`maybe_drop_tenant` in its service.rs), and no
+   * GET request distinguishes them from deleted tenants.
    */
   async timelinesOfTenant(tenantId: TenantId, signal: AbortSignal): Promise<ReadonlySet<TimelineId> | 'Detached'> {
     const response = await this.get(`/v1/tenant/${tenantId}/timeline_and_offloaded`, LIST, signal);
@@ -83,7 +86,7 @@ export class StorageControllerClient {
     return parsePageserverUrls(response.text, this.url.startsWith('https:'));
   }
 
-  /** The safekeeper as it stands in configurations. Needs the same scope. */
+  /** The safekeeper's entry for a membership configuration. Needs a token with the scope `infra` or `admin`. */
   async member(id: SafekeeperId, signal: AbortSignal): Promise<Member> {
     const response = await this.get(`/control/v1/safekeeper/${id}`, ONE, signal);
     if (response.status !== 200) throw this.refusal(response);
@@ -91,9 +94,11 @@ export class StorageControllerClient {
   }
 
   /**
-   * Gives the timeline to these safekeepers. Needs a token with the scope `pageserverapi`. Repeat it until it returns
-   * `Done`, in the same order: only then do computes know the new safekeepers. When another change is under way, returns
-   * its safekeepers. Throws `Unreachable` also while no instance of the storage controller is in charge.
+   * Moves the timeline to `safekeepers`. Needs a token with the scope `pageserverapi`. Repeat the call, with
+   * `safekeepers` in the same order, until it returns `Done`: only then do computes know the new safekeepers.
+   *
+   * If a different migration is under way, returns that migration's safekeepers. Also throws `Unreachable` while no
+   * instance of the storage controller is the leader.
    */
   async migrate(
     timeline: TenantTimelineId,
@@ -145,7 +150,10 @@ export class StorageControllerClient {
   }
 }
 
-/** The router reports an unknown path in plain text, and everything else in JSON. */
+/**
+ * Whether the response means that the route does not exist. The controller reports an unknown path in plain text, and
+ * all other errors in JSON.
+ */
 function isUnrouted({ status, text }: HttpResponse): boolean {
   return status === 404 && parseErrorMessage(text) === undefined;
 }

@@ -10,13 +10,16 @@ import { knownStartLsn } from './timeline-wal.ts';
 /** WAL that must consist of valid records. */
 export interface RecordRange {
   readonly server: ServerInfo;
-  /** A record boundary. With `insideRecord` the start of a segment: the rest of a record there cannot be checked. */
+  /**
+   * A record boundary. With `insideRecord`, it is the start of a segment instead, which may begin with the rest of an
+   * earlier record. That rest cannot be checked.
+   */
   readonly startLsn: Lsn;
   readonly insideRecord: boolean;
   readonly endLsn: Lsn;
 }
 
-/** The first wrong byte is between `fromLsn` and the end of the page of `lsn`. */
+/** A fault in the WAL. The first wrong byte lies between `fromLsn` and the end of the page that contains `lsn`. */
 export interface WalFault {
   readonly fromLsn: Lsn;
   readonly lsn: Lsn;
@@ -32,7 +35,7 @@ export interface CheckedSegment {
 
 const ODDITIES_MAX = 16;
 
-/** The records of a timeline from a segment on. */
+/** The range of a replica's WAL from segment `first` to `endLsn`. It never begins before the replica's own start. */
 export function recordRange(controlFile: ControlFile, first: SegmentRange['first'], endLsn: Lsn): RecordRange {
   const { server } = controlFile;
   const fileStart = segmentStart(first, server.walSegmentSize);
@@ -46,7 +49,9 @@ export function segmentEnd(position: bigint, walSegmentSize: number): Lsn {
   return lsn(position - (position % BigInt(walSegmentSize)) + BigInt(walSegmentSize));
 }
 
-/** Checks the records that begin in the first segment of a range that is not empty. Throws errors of the source. */
+/**
+ * Checks the records that begin in the first segment of `range`, which must not be empty. Rethrows errors of `source`.
+ */
 export async function checkSegment(
   source: WalSource,
   range: RecordRange,
@@ -63,7 +68,8 @@ export async function checkSegment(
     const fromLsn = audit.recordCount === 0 ? startLsn : endLsn;
     return { fault: { fromLsn, lsn: stop.lsn, isReadable: false }, rest: range };
   }
-  // The link to the previous record is under the checksum, so it is what the compute wrote.
+  // Ignore a wrong link to the previous record. The record's checksum covers the link, so the compute wrote it that
+  // way, and it is not damage on the disk.
   const odd = audit.oddities.find(({ kind }) => kind !== 'PreviousRecord');
   const fault = odd === undefined ? undefined : { fromLsn: odd.lsn, lsn: odd.lsn, isReadable: true };
   return { fault, rest: { ...range, startLsn: endLsn, insideRecord: false } };

@@ -158,12 +158,12 @@ export class BinaryWriter {
   }
 }
 
-/** Nothing is written that the reader would refuse. */
+/** Throws if `count` exceeds the reader's limit `max`, so that no file is written that cannot be read back. */
 export function requireLoadable(count: number, max: number, what: string): void {
   if (count > max) throw invalid(`${count} ${what} cannot be stored, at most ${max}`);
 }
 
-/** No retry: somebody has to replace the file. */
+/** The Failure for an invalid control file. A retry does not help until somebody replaces the file. */
 export function invalid(problem: string, cause?: unknown): Failure {
   return new Failure('ControlFileInvalid', `control file: ${problem}`, { retry: 'after-change', cause });
 }

@@ -55,7 +55,7 @@ export function decodeControlFile(bytes: Uint8Array): ControlFile {
   return file;
 }
 
-/** Why the bytes are not as a safekeeper of any version has written them; undefined when the checksum is right. */
+/** Describes why the bytes cannot be an intact control file of any version. Undefined if the checksum is right. */
 export function findCorruption(bytes: Uint8Array): string | undefined {
   if (bytes.length < HEADER_BYTES + CHECKSUM_BYTES) return `only ${bytes.length} bytes long`;
   const stored = new BinaryReader(bytes.subarray(-CHECKSUM_BYTES)).u32('checksum');

@@ -20,8 +20,9 @@ import {
 } from './control-file-fields.ts';
 
 /**
- * Bodies of versions 1 to 8, which nothing writes any more. Each is read as its difference to a later one. Layouts and
- * default values come from the history of Neon's `safekeeper/src/control_file_upgrade.rs`.
+ * Readers for versions 1 to 8 of the control file, which nothing writes any more. Each reader's comment says how its
+ * version differs from a later one. Layouts and default values come from the history of Neon's
+ * `safekeeper/src/control_file_upgrade.rs`.
  */
 
 /** Stands for an unknown start of the WAL: neither the LSN of a record nor 0, which means "no WAL". */
@@ -54,7 +55,7 @@ export function readVersion6(reader: BinaryReader): ControlFile {
   return withPgVersion(readVersion7(reader));
 }
 
-/** Version 6 with a `timeline_start_lsn` of 0 in files that had once been version 4. */
+/** Like version 6, but `timeline_start_lsn` is 0 if the file was upgraded from version 4. */
 export function readVersion5(reader: BinaryReader): ControlFile {
   const file = readVersion6(reader);
   if (file.timelineStartLsn !== INVALID_LSN) return file;
@@ -62,8 +63,8 @@ export function readVersion5(reader: BinaryReader): ControlFile {
 }
 
 /**
- * Version 5 without start LSNs. Its remote storage position (`s3_wal_lsn`) and pageserver positions are dropped: both
- * are reported again, and an unknown horizon keeps all WAL.
+ * Version 5 without the start LSNs. The stored positions of remote storage (`s3_wal_lsn`) and of the pageserver are
+ * dropped. That is safe: both will be reported again, and a safekeeper keeps all WAL while they are unknown.
  */
 export function readVersion4(reader: BinaryReader): ControlFile {
   const file = {
@@ -81,7 +82,7 @@ export function readVersion4(reader: BinaryReader): ControlFile {
   return withPgVersion({ ...file, ...positionsBeforeVersion5(commitLsn, peerHorizonLsn) });
 }
 
-/** The ids inside `server`; `truncate_lsn` is what became `peer_horizon_lsn`. */
+/** In version 3, the tenant and timeline ids are inside `server`, and `peer_horizon_lsn` is called `truncate_lsn`. */
 export function readVersion3(reader: BinaryReader): ControlFile {
   return readNestedIds(reader, readAcceptorState(reader), (field) => reader.string(field));
 }

@@ -170,7 +170,7 @@ export function writeEviction(writer: BinaryWriter, eviction: EvictionState): vo
   if (eviction.kind === 'Offloaded') writer.u64(eviction.flushLsn);
 }
 
-/** Remembered peers were planned and never used: safekeepers read this list, drop it and write an empty one. */
+/** Skips the list of peers, which Neon never used: safekeepers read it, drop it and write an empty one. */
 export function skipPeers(reader: BinaryReader): void {
   reader.list('peers', PEER_BYTES, (field) => {
     for (const name of ['id', 'backup_lsn', 'term', 'flush_lsn', 'commit_lsn']) reader.u64(`${field}.${name}`);

@@ -6,12 +6,15 @@ import { segmentNumber, type SegmentNumber, type SegmentRange, snapshotSegmentRa
 
 /** Derives from a control file which WAL must be on the disk. All checks of a timeline's files use these functions. */
 
-/** Up to version 4 the start of the WAL was not stored: 0 then, converted to 1 later. */
+/**
+ * The highest start LSN that means "unknown". Control files up to version 4 did not store the start of the WAL. It is
+ * read as 0 from them, and a later upgrade changes that to 1.
+ */
 const UNKNOWN_START_LSN_MAX = 1n;
 
 /**
- * The end of a timeline's WAL: the result of {@link findWalEnd} from commit_lsn on, or, for an offloaded timeline, its
- * end at that time. Throws like {@link findWalEnd}.
+ * The end of a replica's WAL, which {@link findWalEnd} finds by reading on from commit_lsn. For an offloaded timeline,
+ * it is the LSN at which the timeline was offloaded. Throws like {@link findWalEnd}.
  */
 export async function findTimelineEnd(source: WalSource, controlFile: ControlFile, signal: AbortSignal): Promise<Lsn> {
   if (controlFile.eviction.kind === 'Offloaded') return controlFile.eviction.flushLsn;
@@ -20,8 +23,8 @@ export async function findTimelineEnd(source: WalSource, controlFile: ControlFil
 }
 
 /**
- * Whether remote storage or the pageserver has not reported a position yet. Then no WAL may be removed, but a snapshot
- * carries none, though there is some up to `endLsn`.
+ * Whether the replica has WAL (up to `endLsn`) while `backup_lsn` or `remote_consistent_lsn` is still 0. In that state
+ * the safekeeper must not remove any WAL, and yet its snapshots contain none.
  */
 export function isHorizonUnknown(controlFile: ControlFile, endLsn: Lsn): boolean {
   const { remoteConsistentLsn, backupLsn, timelineStartLsn } = controlFile;
@@ -34,9 +37,9 @@ export function knownStartLsn({ localStartLsn }: ControlFile): Lsn | undefined {
 }
 
 /**
- * The segments that must be on the disk when the WAL ends at `endLsn`. They start with the oldest one that the
- * pageserver or remote storage may lack, but not before this replica's first, and end with that of the last byte.
- * Undefined when there are none: nothing was written yet, or all of it is elsewhere.
+ * The segments that must be on the disk if the WAL ends at `endLsn`. They range from the oldest segment that the
+ * pageserver or remote storage may lack (but not before this replica's first), to the segment with the last byte of
+ * WAL. Undefined if there are none: nothing was written yet, or all WAL is stored elsewhere.
  */
 export function requiredSegments(controlFile: ControlFile, endLsn: Lsn): SegmentRange | undefined {
   if (controlFile.eviction.kind === 'Offloaded') return undefined;
@@ -55,16 +58,21 @@ export function requiredSegments(controlFile: ControlFile, endLsn: Lsn): Segment
 }
 
 /**
- * Whether the required segments up to this one may all be absent. A timeline that Neon's API has copied from another one has
- * everything before its first backup_lsn in remote storage only. Until the pageservers have read it, its control file asks
- * for all WAL.
+ * Whether the required segments up to and including `segment` may be missing from the disk without any damage.
+ *
+ * That is so for a timeline that Neon's API has copied from another timeline. It has all WAL before its first
+ * backup_lsn only in remote storage. But until the pageservers have read that WAL, {@link requiredSegments} includes
+ * it.
  */
 export function mayBeOnlyUploaded(controlFile: ControlFile, segment: SegmentNumber): boolean {
   const { remoteConsistentLsn, timelineStartLsn, backupLsn, server } = controlFile;
   return remoteConsistentLsn <= timelineStartLsn && segment < segmentNumber(backupLsn, server.walSegmentSize);
 }
 
-/** Whether a segment lies after the end of the WAL. Only the one at the end may exist already, still empty. */
+/**
+ * Whether `range` has a segment that lies after the end of the WAL. The segment that contains `endLsn` does not count,
+ * because it may already exist while it is still empty.
+ */
 export function isAfterEnd(range: SegmentRange, endLsn: Lsn, walSegmentSize: number): boolean {
   return endLsn === INVALID_LSN || range.last > segmentNumber(endLsn, walSegmentSize);
 }

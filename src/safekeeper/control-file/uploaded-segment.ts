@@ -17,7 +17,7 @@ export interface UploadedSegmentName {
   readonly owner: SafekeeperId;
 }
 
-/** Returns undefined for any other text, so that only such a name can become part of an object's key. */
+/** Returns undefined unless `name` has exactly that format. So a parsed name is safe to use in an object's key. */
 export function parseUploadedSegmentName(name: string): UploadedSegmentName | undefined {
   const [, content, digits] = NAME.exec(name) ?? [];
   const owner = digits === undefined ? undefined : parseSafekeeperId(digits);
@@ -28,7 +28,10 @@ export function formatUploadedSegmentName({ content, owner }: UploadedSegmentNam
   return `${content}_sk${owner}.partial`;
 }
 
-/** The uploaded partial segment. There is at most one, because the same write marks an older one for deletion. */
+/**
+ * The partial segment whose upload is complete. There is at most one, because the write of the control file that marks
+ * a segment as uploaded also marks the previous one for deletion.
+ */
 export function findUploadedSegment({ partialBackup }: ControlFile): PartialSegment | undefined {
   return partialBackup.find(({ status }) => status === 'Uploaded');
 }

@@ -13,8 +13,8 @@ import { decoders, membership } from './wire.ts';
 import { isBorrowed } from '../../domain/rescue/seed.ts';
 
 /**
- * Activity of a timeline, from one `GET /v1/debug_dump` for all timelines that does not read their files. No recovery
- * relies on it alone.
+ * The state of one replica, as listed by a `GET /v1/debug_dump` for all timelines. That request does not read the
+ * timelines' files. A recovery never relies on this data alone.
  */
 export interface TimelineActivity extends TenantTimelineId {
   readonly membership: Membership;
@@ -27,15 +27,18 @@ export interface TimelineActivity extends TenantTimelineId {
   readonly pgVersion: number;
   /** Bytes of WAL that a copy needs, because remote storage or the pageservers lack them. */
   readonly walBytes: number;
-  /** The same in segments; where nothing was ever uploaded, all of the replica's. */
+  /** The same amount in segments. If nothing was ever uploaded, this counts all of the replica's segments. */
   readonly walSegments: number;
-  /** Connections at this moment, the safekeeper's own recovery from a peer included. */
+  /** The number of connections that are delivering WAL now. The safekeeper's own recovery from a peer counts as one. */
   readonly computes: number;
-  /** Wall time; undefined when there is no WAL, or it was not requested. */
+  /** Wall time of the last change to a WAL file. Undefined if there is no WAL, or if times were not requested. */
   readonly walModifiedMs: number | undefined;
 }
 
-/** For the times a safekeeper lists the directory of each timeline. All else is in its memory. */
+/**
+ * The query string for the debug dump. `withTimes` also requests the modification times of the WAL, for which the
+ * safekeeper must list each timeline's directory. It has all other requested data in memory.
+ */
 export function activityQuery(withTimes: boolean): string {
   return `dump_control_file=true&dump_memory=true&dump_disk_content=false&dump_term_history=false&dump_wal_last_modified=${withTimes}`;
 }
@@ -57,7 +60,7 @@ const controlFile = record((field) => ({
 }));
 const current = record((field) => field('peer_horizon_lsn', optional(lsn, INVALID_LSN)));
 const memory = record((field) => ({
-  // The control file has it only minutes later.
+  // Also read `peer_horizon_lsn` from memory, because the control file gets a new value only minutes later.
   currentHorizonLsn: field('mem_state', optional(current, INVALID_LSN)),
   flushLsn: field('flush_lsn', lsn),
   computes: field('num_computes', optional(u32, 0)),
@@ -77,7 +80,8 @@ const activity = record((field): TimelineActivity => {
     timelineId: field('timeline_id', timelineId),
     ...stored,
     membership: isBorrowed(stored.membership) ? NO_MEMBERSHIP : stored.membership,
-    // A replica behind the WAL that a rescue has kept is still suspect.
+    // After a rescue, `peer_horizon_lsn` may be marked as invalid. Use the end of this replica's WAL in its place, not
+    // 0, so that `restore` still suspects another replica that lacks WAL which the rescue has kept.
     peerHorizonLsn: isVoided(reported) ? flushLsn : effectiveHorizon(reported),
     segmentBytes,
     flushLsn,
@@ -90,9 +94,8 @@ const activity = record((field): TimelineActivity => {
 });
 
 /**
- * Reads the debug dump in batches as it arrives, because that of a safekeeper with many timelines has hundreds of MiB.
- * Throws a Failure `UnexpectedAnswer` that names the field, or `BodyTooLarge`. The dump is complete only when the
- * iteration has ended.
+ * Reads the debug dump in batches as it arrives, because with many timelines it has hundreds of MiB. Throws a Failure
+ * `UnexpectedAnswer` that names the field, or `BodyTooLarge`. The dump is complete only when the iteration has ended.
  */
 export async function* readActivity(body: AsyncIterable<Buffer>): AsyncGenerator<readonly TimelineActivity[]> {
   let count = 0;

@@ -5,7 +5,10 @@ import type { PeerInfo, TimelineStatus } from './api.ts';
 import type { ServerInfo } from '../control-file/control-file.ts';
 import { membershipToJson, serverInfoToJson, termHistoryToJson } from '../control-file/control-file-json.ts';
 
-/** Bodies of the safekeeper API with the same key order. Write them with `stringifyLosslessJson`. */
+/**
+ * Builds JSON bodies of the safekeeper API, with the keys in the same order as in Neon. Serialize them with
+ * `stringifyLosslessJson`.
+ */
 
 export function timelineStatusToJson(status: TimelineStatus) {
   return {

@@ -64,7 +64,10 @@ export interface TimelineStatus extends TenantTimelineId {
   readonly walreceivers: readonly WalReceiver[];
 }
 
-/** A safekeeper's response about one timeline. Only a well-formed "not found" of its own counts as a loss. */
+/**
+ * A safekeeper's response about one timeline. The replica counts as lost only if the response is the safekeeper's own,
+ * well-formed "not found" error.
+ */
 export type TimelineAnswer =
   | { readonly kind: 'Status'; readonly status: TimelineStatus }
   /** `isRestoring`: `restore` responds in place of the safekeeper. */
@@ -77,7 +80,7 @@ export type TimelineAnswer =
       readonly problem: string;
       readonly isBeingCreated?: true;
       readonly isRestoring?: true;
-      /** Also after a deletion that failed halfway. */
+      /** The replica is being deleted, or its deletion has failed halfway. */
       readonly isBeingDeleted?: true;
     };
 
@@ -124,7 +127,10 @@ const timelineStatus = record<TimelineStatus>((field) => ({
   walreceivers: field('walreceivers', optional(list(walReceiver), [])),
 }));
 
-/** By their text. A recovery reads an idle timeline ten times, and most of those responses are equal. */
+/**
+ * A cache of parsed statuses, keyed by the response body. A recovery reads the status of an idle timeline ten times,
+ * and most of those responses are identical.
+ */
 const recentStatuses = new Map<string, TimelineStatus>();
 const RECENT_STATUSES_MAX = 256;
 const RECENT_STATUS_LENGTH_MAX = 8 * 1024;
@@ -236,7 +242,10 @@ export function parseErrorMessage(text: string): string | undefined {
   }
 }
 
-/** What `restore` responds, with 503, at the address of its safekeeper. */
+/** The error message with which `restore` responds (status 503) while it listens on its safekeeper's address. */
 export const BEING_RESTORED = 'the disk of this safekeeper is being restored; it starts afterwards';
-/** Marks requests for the `restore` at a safekeeper's address, which serves only these. */
+/**
+ * Marks a request as meant for `restore`, which listens on a safekeeper's address before the safekeeper starts.
+ * `restore` refuses requests without this header.
+ */
 export const RESTORE_HEADER = 'x-safekeeper-restore';

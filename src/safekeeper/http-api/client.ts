@@ -38,7 +38,7 @@ import { readTimelineList } from './timeline-list.ts';
 import { parseRunningTransfers, type RunningTransfer } from './transfers.ts';
 import { parseWalDigest, type WalDigest, walDigestQuery, type WalRange } from './wal-digest.ts';
 
-/** Without the parameter a safekeeper may return metrics that are half a minute old, and none right after its start. */
+/** Without `use_latest`, a safekeeper may return metrics that are half a minute old, or none right after its start. */
 const METRICS_PATH = '/metrics?use_latest=true';
 
 export type Call = Pick<HttpRequest, 'method'> & {
@@ -67,7 +67,10 @@ export class SafekeeperClient {
     return parseNodeStatus(await this.body({ method: 'GET', path: '/v1/status' }, signal));
   }
 
-  /** An absolute path. The dump is that of a tenant that does not exist, so it has only the settings. */
+  /**
+   * The absolute path of the safekeeper's data directory. Requests the debug dump of a tenant that does not exist, so
+   * that the response contains only the safekeeper's settings.
+   */
   async dataDirectory(signal: AbortSignal): Promise<string> {
     return parseDataDirectory(
       await this.body({ method: 'GET', path: `/v1/debug_dump?tenant_id=${'0'.repeat(32)}` }, signal),
@@ -91,8 +94,8 @@ export class SafekeeperClient {
   }
 
   /**
-   * Identifies the process by its start: a safekeeper does not start twice within a second. `NotOffered` without that
-   * metric.
+   * The start time of the safekeeper's process, from its metrics; `NotOffered` if that metric is missing. The time
+   * identifies the process, because a safekeeper does not start twice within a second.
    */
   async processStart(signal: AbortSignal): Promise<ProcessStart | 'NotOffered'> {
     const path = METRICS_PATH;
@@ -126,7 +129,7 @@ export class SafekeeperClient {
     return this.list(METRICS_PATH, readWrittenWal, signal);
   }
 
-  /** Throws only the signal's reason. Any other problem is a response of the kind `Unknown`. */
+  /** Throws only if `signal` is aborted. Any other error is returned as the kind `Unreachable` or `Unknown`. */
   async timelineStatus(timeline: TenantTimelineId, signal: AbortSignal): Promise<TimelineAnswer> {
     const path = timelinePath(timeline);
     try {
@@ -145,7 +148,7 @@ export class SafekeeperClient {
     await this.body({ method: 'POST', path: '/v1/tenant/timeline', body }, signal);
   }
 
-  /** Makes the safekeeper persist its state in memory, above all commit_lsn. */
+  /** Makes the safekeeper write its in-memory state, above all commit_lsn, to the control file. */
   async checkpoint(timeline: TenantTimelineId, signal: AbortSignal): Promise<void> {
     await this.body({ method: 'POST', path: `${timelinePath(timeline)}/checkpoint` }, signal);
   }
@@ -156,22 +159,25 @@ export class SafekeeperClient {
     return parseTermBump(await this.body({ method: 'POST', path, body: { term: to } }, signal));
   }
 
-  /** Sends a membership configuration. Only one of a higher generation than the present one has an effect. */
+  /** Sends a membership configuration. The safekeeper adopts it only if its generation is higher than the replica's. */
   async switchMembership(timeline: TenantTimelineId, membership: Membership, signal: AbortSignal): Promise<void> {
     const body = membershipToJson(membership);
     await this.body({ method: 'PUT', path: `${timelinePath(timeline)}/membership`, body }, signal);
   }
 
   /**
-   * Has the safekeeper delete its replica, and leave the timeline's WAL in remote storage alone. It refuses when
-   * `membership` names it, or is older than its own.
+   * Makes the safekeeper delete its replica, but not the timeline's WAL in remote storage. The safekeeper refuses if it
+   * is a member in `membership`, or if `membership` has a lower generation than the replica.
    */
   async exclude(timeline: TenantTimelineId, membership: Membership, signal: AbortSignal): Promise<void> {
     const call = { path: `${timelinePath(timeline)}/exclude`, body: membershipToJson(membership) };
     await this.body({ method: 'PUT', ...call, timeoutMs: limits.exclusionTimeoutMs }, signal);
   }
 
-  /** Makes the safekeeper forget uploads of others; see {@link InheritedUploads}. Returns their names. */
+  /**
+   * Removes other safekeepers' partial segments from the replica's control file, and returns their names. See
+   * {@link InheritedUploads}.
+   */
   async clearInheritedUploads(
     timeline: TenantTimelineId,
     recipient: SafekeeperId,
@@ -187,8 +193,8 @@ export class SafekeeperClient {
   }
 
   /**
-   * Overwrites these parts of the control file at once, whatever a compute does meanwhile. Only for a replica without WAL, or one
-   * that is about to go.
+   * Overwrites the membership configuration, the term and term history, or both in the control file, regardless of what
+   * a compute is doing. Use it only on a replica that has no WAL or is about to be removed.
    */
   async overwrite(
     timeline: TenantTimelineId,
@@ -206,12 +212,12 @@ export class SafekeeperClient {
     await this.patch(timeline, updates, signal);
   }
 
-  /** Only for WAL that is known to be committed. */
+  /** Sets commit_lsn. The caller must know that the WAL up to `lsn` is committed. */
   async setCommit(timeline: TenantTimelineId, lsn: Lsn, signal: AbortSignal): Promise<void> {
     await this.patch(timeline, { commit_lsn: formatLsn(lsn) }, signal);
   }
 
-  /** Changes only `timeline_start_lsn`, before which a safekeeper hashes no WAL. */
+  /** Changes only `timeline_start_lsn`. A safekeeper computes no digest of WAL before that LSN. */
   async setStart(timeline: TenantTimelineId, lsn: Lsn, signal: AbortSignal): Promise<void> {
     await this.patch(timeline, { timeline_start_lsn: formatLsn(lsn) }, signal);
   }
@@ -222,7 +228,9 @@ export class SafekeeperClient {
     await this.patch(timeline, updates, signal);
   }
 
-  /** Sets `peer_horizon_lsn`, which the next message of a compute raises again. Throws unless the response confirms it. */
+  /**
+   * Sets `peer_horizon_lsn`, which the next message of a compute raises again. Throws unless the response confirms it.
+   */
   async setPeerHorizon(timeline: TenantTimelineId, lsn: Lsn, signal: AbortSignal): Promise<void> {
     const body = await this.patch(timeline, { peer_horizon_lsn: formatLsn(lsn) }, signal);
     if (parsePatchedHorizon(body) !== lsn)
@@ -252,8 +260,8 @@ export class SafekeeperClient {
   }
 
   /**
-   * Makes the safekeeper read a range of WAL, from remote storage if it is not on its disk. This brings an offloaded
-   * timeline back first, so check {@link walPlacement} before.
+   * Makes the safekeeper hash a range of WAL, which it reads from remote storage if it is not on its disk. For an
+   * offloaded timeline, the safekeeper first downloads WAL to its disk again, so check {@link walPlacement} before.
    */
   async walDigest(
     timeline: TenantTimelineId,
@@ -365,7 +373,8 @@ function readTimelineAnswer(timeline: TenantTimelineId, response: HttpResponse):
   const name = formatTenantTimelineId(timeline);
   if (response.status === 404 && message === `NotFound: timeline ${name} not found`)
     return response.text.includes('"restoring":true') ? { kind: 'NotFound', isRestoring: true } : { kind: 'NotFound' };
-  // The message identifies a tombstone: its status is 404 today, and was 500 in June and July 2025.
+  // Recognize a tombstone by the message, because the HTTP status varies: it is 404 in current safekeepers, and 500 in
+  // those from June and July 2025.
   if (message === `NotFound: timeline ${name} deleted` || message === `Timeline ${name} has been deleted`) {
     return { kind: 'Deleted' };
   }

@@ -7,14 +7,17 @@ import { decodeResponse, decoders, eviction, parseResponse, serverInfo } from '.
 
 /** Location of a timeline's WAL, from `GET /v1/debug_dump`, which does not read the timeline's files. */
 export interface WalPlacement {
-  /** All WAL is in remote storage; a request that reads some brings it back. */
+  /** The WAL is only in remote storage. A request that reads WAL makes the safekeeper download it again. */
   readonly isOffloaded: boolean;
   readonly timelineStartLsn: Lsn;
   /** Start of this replica's own WAL. */
   readonly localStartLsn: Lsn;
-  /** Full segments before it are in remote storage. */
+  /** The full segments before this LSN are in remote storage. */
   readonly backupLsn: Lsn;
-  /** Segments before it were removed since the safekeeper's process started. Older versions need no upload for that. */
+  /**
+   * The safekeeper has removed the segments before this LSN. Only removals by its current process count. Safekeepers
+   * from before May 2024 that run without remote storage also remove WAL that was never uploaded.
+   */
   readonly removedBeforeLsn: Lsn;
   readonly flushLsn: Lsn;
   /** In bytes. */
@@ -24,8 +27,8 @@ export interface WalPlacement {
 }
 
 /**
- * Requests only the fields that {@link parseWalPlacement} needs: with the disk content a safekeeper would read every
- * byte of the timeline.
+ * Requests only the fields that {@link parseWalPlacement} needs. With `dump_disk_content`, the safekeeper would read
+ * every byte of the timeline.
  */
 export function walPlacementQuery({ tenantId, timelineId }: TenantTimelineId): string {
   const parts = ['dump_control_file=true', 'dump_memory=true', 'dump_disk_content=false', 'dump_term_history=false'];

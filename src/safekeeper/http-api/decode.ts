@@ -4,7 +4,7 @@
  */
 export type Decode<Value> = (json: unknown) => Value;
 
-/** Why a value was refused, and where it is. */
+/** The error of a decoder. The message says why a value is invalid, and `path` says where it is in the JSON. */
 export class Misfit extends Error {
   readonly path: (string | number)[] = [];
 }
@@ -22,12 +22,12 @@ export const text = scalar('a text', (json) => (typeof json === 'string' ? json 
 
 export const anything: Decode<unknown> = (json) => json;
 
-/** `null` counts as missing, as safekeepers write it for an absent value. */
+/** Returns `otherwise` for a missing value. That includes `null`, which safekeepers write for an absent value. */
 export function optional<Value, Otherwise>(decode: Decode<Value>, otherwise: Otherwise): Decode<Value | Otherwise> {
   return (json) => (json === undefined || json === null ? otherwise : decode(json));
 }
 
-/** A list, read up to its first invalid item. */
+/** Decodes a list, and throws at its first invalid item. */
 export function list<Item>(decode: Decode<Item>): Decode<Item[]> {
   return (json) => {
     if (!Array.isArray(json)) throw new Misfit(json === undefined ? 'is missing' : 'must be a list');

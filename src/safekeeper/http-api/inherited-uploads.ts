@@ -4,13 +4,16 @@ import { parseUploadedSegmentName } from '../control-file/uploaded-segment.ts';
 import { listField, parseResponse, tenantIdField, timelineIdField } from './wire.ts';
 
 /**
- * Partial segments in remote storage that a replica's control file names although they belong to its donor. A safekeeper
- * that sends a snapshot during an upload of its own leaves that entry in it. The recipient deletes the object after its own
- * first upload, and an offloaded donor then has lost the end of its WAL.
+ * Partial segments in remote storage that belong to the donor, but that the recipient's control file lists after a
+ * pull.
+ *
+ * This happens if the donor sends its snapshot while it is uploading a partial segment: the control file in the
+ * snapshot keeps the entry for that upload. The recipient deletes the donor's object after its own first upload. If the
+ * donor is offloaded, it has then lost the end of its WAL.
  */
 export interface InheritedUploads {
   readonly names: readonly string[];
-  /** The control file's field `partial_backup` without them, otherwise as the safekeeper wrote it. */
+  /** The control file's field `partial_backup` with those segments removed, and otherwise unchanged. */
   readonly partialBackup: unknown;
 }
 

@@ -1,15 +1,15 @@
 import { limits } from '../../base/limits.ts';
 import type { ProcessStart } from '../../domain/observation.ts';
 
-// What only a safekeeper's page of metrics tells.
+// Reads values that a safekeeper reports only in `/metrics`.
 
 const START_LINE = /\nprocess_start_time_seconds ([0-9.e+]{1,32})\r?\n/;
-/** Longer than a line, which may be split across two pieces. */
+/** How much of a chunk's end is kept for the next chunk. A line may be split between two, and is shorter than this. */
 const TAIL_LENGTH = 256;
 
 /**
- * Reads when the process started from `/metrics` in the text format of Prometheus, and no further than that line.
- * Returns `NotOffered` when the beginning of the body does not have it.
+ * Reads the start time of the process from `/metrics` (Prometheus text format), and stops at that line. Returns
+ * `NotOffered` if the line is not within the first `limits.metricsHeadBytesMax` bytes.
  */
 export async function readProcessStart(body: AsyncIterable<Buffer>): Promise<ProcessStart | 'NotOffered'> {
   let readBytes = 0;

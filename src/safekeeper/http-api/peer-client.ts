@@ -15,9 +15,11 @@ export class PeerClient extends WalClient {
   }
 
   /**
-   * Requests the timeline as a tar archive for safekeeper `destination`. The iteration throws when the body is cut; the
-   * content must prove that it is complete. A chunk is valid until the next one is requested. The caller must read or
-   * destroy the body. `isCoded` says whether it has the offered content coding.
+   * Requests the timeline as a tar archive for safekeeper `destination`. The caller must read or destroy the body, and
+   * a chunk is valid only until the next one is requested. Reading throws if the response is truncated, but the caller
+   * must still check that the archive itself is complete.
+   *
+   * `coding` is offered in `Accept-Encoding`, and `isCoded` says whether the response uses it.
    */
   async snapshot(
     timeline: TenantTimelineId,

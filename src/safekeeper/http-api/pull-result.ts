@@ -15,11 +15,17 @@ export interface PullRequest {
   readonly membership?: Membership;
 }
 
-/** Result of a pull, with the recipient's own message where there is one, and the likely cause where that hides it. */
+/**
+ * Result of a pull. `message` is the recipient's error message, if it sent one. For `TooFewAnswers`, the likely cause
+ * is appended, because the recipient's message does not name it.
+ */
 export type PullResult =
   /** `host` is the chosen donor as given in the request. */
   | { readonly kind: 'Pulled'; readonly host: string }
-  /** Nothing was pulled. The existing timeline adopts a configuration of a higher generation. */
+  /**
+   * The recipient already has the timeline, so nothing was pulled. The existing replica adopts the request's
+   * configuration if that has a higher generation.
+   */
   | { readonly kind: 'AlreadyExists' }
   | { readonly kind: PullRefusal; readonly message: string }
   /** An unknown response. */
@@ -37,16 +43,16 @@ type PullRefusal =
 const EXISTS_ON_DISK = /exists on disk, but wasn't loaded/;
 
 /**
- * Whether the message of a failed pull or creation says that the safekeeper has a directory of the timeline, which it has not loaded. That
- * directory is a seal or a damaged replica.
+ * Whether the message of a failed pull or creation says that the safekeeper has a directory for the timeline, but has
+ * not loaded it. That directory is a seal or a damaged replica.
  */
 export function existsOnDisk(message: string): boolean {
   return EXISTS_ON_DISK.test(message);
 }
 
 /**
- * Refusals are recognized by their messages, because their status depends on the version (a tombstone is 409, once
- * 500).
+ * Refusals are recognized by their messages, because the HTTP status depends on the safekeeper's version. For example,
+ * a tombstone gives 409 in current versions and 500 in older ones.
  */
 const REFUSALS: ReadonlyArray<readonly [PullRefusal, RegExp]> = [
   ['CreationInProgress', /creation (is )?in progress/i],
@@ -61,7 +67,7 @@ const REFUSALS: ReadonlyArray<readonly [PullRefusal, RegExp]> = [
   ],
 ];
 
-/** Hosts get no trailing slash: a safekeeper would treat them as not responding. */
+/** Removes trailing slashes from the donors' URLs. The recipient would treat a donor with one as not responding. */
 export function pullRequestToJson({ timeline, hosts, membership }: PullRequest) {
   return {
     tenant_id: timeline.tenantId,
@@ -72,7 +78,8 @@ export function pullRequestToJson({ timeline, hosts, membership }: PullRequest) 
 }
 
 /**
- * When a donor refuses the recipient, the recipient returns only this; the donor's response is in the recipient's log.
+ * Appended to the error `TooFewAnswers`. When a donor refuses the recipient, the recipient reports only that it got too
+ * few responses. The donor's actual response is only in the recipient's log.
  */
 const TOO_FEW_ANSWERS_CAUSE =
   "the recipient could not read the donor's status, which it asks for with its own token and certificates: " +
@@ -81,7 +88,7 @@ const TOO_FEW_ANSWERS_CAUSE =
 
 const pulledSchema = z.object({ safekeeper_host: z.string().nullable() });
 
-/** Throws a Failure `UnexpectedAnswer` for an unreadable success. */
+/** Throws a Failure `UnexpectedAnswer` if the status is 200 but the body cannot be parsed. */
 export function parsePullResult(response: HttpResponse): PullResult {
   if (response.status === 200) {
     const { safekeeper_host: host } = parseResponse(pulledSchema, 'pull', response.text);

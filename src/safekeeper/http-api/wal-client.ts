@@ -10,7 +10,10 @@ import { parseWalServiceView, walServiceQuery, type WalServiceView } from './wal
 
 /** Time to connect and to get the first WAL. */
 export const OPEN_TIMEOUT_MS = 5_000;
-/** The error of a safekeeper with `--enable-tls-wal-service-api`. It comes before the token is sent. */
+/**
+ * The error with which a safekeeper that runs with `--enable-tls-wal-service-api` refuses a connection without TLS. It
+ * arrives before the client has sent its token.
+ */
 const TLS_REQUIRED = 'must connect with TLS';
 
 /** A safekeeper's API together with its WAL service. */
@@ -54,7 +57,12 @@ export class WalClient extends SafekeeperClient {
     });
   }
 
-  /** Uses TLS if the safekeeper is named with `https://` or demands it, and then never goes without. A failure closes the connection. */
+  /**
+   * Connects to the WAL service and runs `talk`. The connection is closed if `talk` fails.
+   *
+   * Uses TLS if the safekeeper's URL is `https://`, or if the safekeeper demands it. After such a demand, all later
+   * connections of this client use TLS too.
+   */
   private async converse<Result>(
     port: number,
     signal: AbortSignal,

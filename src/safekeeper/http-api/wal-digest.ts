@@ -16,19 +16,22 @@ export interface WalRange {
 export type WalDigest =
   /** `sha256` is the digest in lower-case hex. */
   | { readonly kind: 'Read'; readonly sha256: string }
-  /** The files of the range are missing or too short, and remote storage does not have it either, or fails. */
+  /**
+   * The range cannot be read: its files are missing or too short, and remote storage does not deliver it either.
+   * `isStorageFailing` means that remote storage has failed for another reason than a missing object.
+   */
   | { readonly kind: 'Unreadable'; readonly isStorageFailing?: true }
   /** Safekeepers from before January 2024 do not have this API. */
   | { readonly kind: 'NotOffered' };
 
 /**
- * Messages of safekeepers for missing WAL. Any other error says nothing about the disk. The one about a guard means that
- * the safekeeper tried to bring an offloaded timeline back, and failed.
+ * The error messages with which safekeepers report missing WAL. Any other error says nothing about the disk. "can't get
+ * a guard" means that the safekeeper has failed to download the WAL of an offloaded timeline.
  */
 const UNREADABLE =
   /WAL segment is not found|timeline is offloaded, can't get a guard|Failed to open WAL segment download stream|early eof|Input\/output error \(os error 5\)/;
 
-/** With any cause but a missing object. */
+/** Matches a download from remote storage that has failed for any reason except a missing object. */
 const STORAGE_FAILS = /Failed to open WAL segment download stream(?![^]*No file found for the remote object)/;
 
 const digest = record((field) => field('sha256', text));
@@ -38,8 +41,8 @@ export function walDigestQuery({ from, until }: WalRange): string {
 }
 
 /**
- * Undefined for a response that says nothing about the WAL. Throws a Failure `UnexpectedAnswer` for an unreadable
- * success.
+ * Returns undefined for a response that says nothing about the WAL. Throws a Failure `UnexpectedAnswer` if the status
+ * is 200 but the body cannot be parsed.
  */
 export function parseWalDigest(response: HttpResponse): WalDigest | undefined {
   if (response.status === 200) {
@@ -57,14 +60,17 @@ export function hashOf({ sha256 }: Extract<WalDigest, { kind: 'Read' }>): string
   return sha256;
 }
 
-/** The content of a range of one byte. The HTTP API has no other way to read WAL that is only in remote storage. */
+/**
+ * Recovers a byte of WAL from the digest of a one-byte range, by trying all 256 values. The HTTP API has no other way
+ * to read WAL that is only in remote storage.
+ */
 export function byteOfDigest(digest: WalDigest): number | undefined {
   if (digest.kind !== 'Read') return undefined;
   const values = Array.from({ length: 256 }, (_, value) => value);
   return values.find((value) => createHash('sha256').update(Uint8Array.of(value)).digest('hex') === digest.sha256);
 }
 
-/** Whether the digest is that of a short range which has only zeros. */
+/** Whether the digest shows that the range contains only zeros. The range must be short: it is built in memory. */
 export function isOfZeros(digest: WalDigest, { from, until }: WalRange): boolean {
   const zeros = new Uint8Array(Number(until - from));
   return digest.kind === 'Read' && digest.sha256 === createHash('sha256').update(zeros).digest('hex');

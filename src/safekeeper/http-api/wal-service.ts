@@ -4,7 +4,7 @@ import type { ControlFile } from '../control-file/control-file.ts';
 import { type Decode, list, Misfit, optional, record, scalar, text } from './decode.ts';
 import { decodeResponse, decoders, eviction, membership, serverInfo, termHistory } from './wire.ts';
 
-/** What a copy of a timeline through the safekeeper's WAL service needs, from `GET /v1/debug_dump`. */
+/** The data from `GET /v1/debug_dump` that is needed to copy a timeline through the safekeeper's WAL service. */
 export interface WalServiceView {
   /** Port of the WAL service; undefined for an agent, which has none. */
   readonly port: number | undefined;
@@ -48,7 +48,7 @@ const controlFile = record<ControlFile>((field) => ({
   creation: field('creation_ts', creation),
 }));
 
-/** A client with IPv4, as a service that listens on an IPv6 address sees it: `[::ffff:10.0.0.1]:50000`. */
+/** Matches an IPv4 client's address as a service that listens on IPv6 reports it: `[::ffff:10.0.0.1]:50000`. */
 const MAPPED_IPV4 = /^\[::ffff:([0-9.]+)\]/;
 
 const connection = record((field) => ({
@@ -57,7 +57,7 @@ const connection = record((field) => ({
 }));
 const vanilla = record((field) => field('Vanilla', optional(connection, undefined)));
 
-/** Pageservers' readers, and those of an unknown form, are left out. */
+/** Decodes one entry of `walsenders`. Returns an empty list for a pageserver's connection or an unknown format. */
 const reader: Decode<WalServiceView['readers']> = (json) => {
   try {
     return [vanilla(json) ?? []].flat();

@@ -10,8 +10,8 @@ import { isWalSegmentSize } from '../wal/wal-segment.ts';
 import { type Decode, list, Misfit, optional, record, scalar, text } from './decode.ts';
 
 /**
- * The values in safekeepers' JSON, with domain types as output: decoders, and zod schemas for responses that are read
- * rarely. Unknown fields are ignored.
+ * Parsers that turn the values in safekeepers' JSON into domain types. They come in two forms: fast decoders, and zod
+ * schemas for responses that are read rarely. Unknown fields are ignored.
  */
 
 const U64_MAX = 2n ** 64n - 1n;
@@ -120,8 +120,8 @@ export const countField = wire('a non-negative integer below 2^53', (value) => {
 });
 
 /**
- * A list that is parsed up to its first invalid item. zod's own list describes every invalid item, and would take
- * gigabytes for a body of a few MiB.
+ * A list schema that fails at the first invalid item. `z.array` reports every invalid item, which would take gigabytes
+ * of memory for a body of a few MiB.
  */
 export function listField<Item extends z.ZodType>(item: Item) {
   return z.unknown().transform((value, context): Array<z.output<Item>> => {
@@ -158,7 +158,7 @@ export function parseResponse<Schema extends z.ZodType>(schema: Schema, what: st
   throw new Failure('UnexpectedAnswer', `${what}: ${field}: ${issue?.message ?? 'is not valid'}`);
 }
 
-/** Like {@link parseResponse}, by a decoder. */
+/** Like {@link parseResponse}, but with a decoder instead of a zod schema. */
 export function decodeResponse<Value>(decode: Decode<Value>, what: string, body: string): Value {
   const json = parseResponseJson(what, body);
   try {

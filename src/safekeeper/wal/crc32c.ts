@@ -20,21 +20,27 @@ export function updateCrc32c(seed: number, bytes: Uint8Array, start: number, end
   return ~crc >>> 0;
 }
 
-/** A CRC register of zero, as the native routine takes and returns it. */
+/** The seed or result of the native routine that stands for a CRC register of zero. The routine inverts both. */
 const ZERO_REGISTER = 0xffff_ffff;
 
 /**
- * Checks all records of a page with one native call, which is several times as fast as one checksum for each.
+ * Checks all records of a page with one native call, which is several times as fast as one call for each record.
  *
- * A message that is followed by its own CRC register leaves the register at zero, and zeros keep it there. So a copy of
- * the page has a CRC of zero once each header is after its body, where the checksum covers it, and the two inversions
- * of CRC-32C are applied to the data.
+ * The method relies on two properties of a CRC: a message followed by its own CRC register leaves the register at zero,
+ * and further zero bytes keep it there. So the page is copied with these changes to each record:
+ * - The header is moved after the body, because a record's checksum covers them in that order.
+ * - The first four bytes and the stored checksum are inverted, in place of the two inversions of CRC-32C.
+ * - The padding is set to zero.
+ * If all records are intact, the CRC register of the whole copy is zero.
  */
 export class PageChecksum {
   private readonly copy = new Uint8Array(WAL_PAGE_BYTES);
   private readonly view = new DataView(this.copy.buffer);
 
-  /** End of the whole records in `bytes[from, to)`, a part of one page; `from` if one of them is damaged. */
+  /**
+   * Checks the whole records in `bytes[from, to)`, which must lie within one page. Returns the offset after the last of
+   * them, or `from` if any of them is damaged.
+   */
   validUntil(bytes: Uint8Array, source: DataView, from: number, to: number): number {
     const { copy, view } = this;
     copy.set(bytes.subarray(from + RECORD_HEADER_BYTES, to));
@@ -45,7 +51,7 @@ export class PageChecksum {
       const next = alignRecord(at + size);
       const body = at - from;
       const header = body + size - RECORD_HEADER_BYTES;
-      // The padding.
+      // Zero the padding, which lies within these 8 bytes. The moved header then overwrites the others.
       view.setInt32(next - from - 8, 0, true);
       view.setInt32(next - from - 4, 0, true);
       for (let word = 0; word < RECORD_CHECKSUM_OFFSET; word += 4) {

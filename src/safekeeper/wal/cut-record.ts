@@ -6,14 +6,20 @@ const LENGTH_BYTES = 4;
 
 type ByteReader = (position: Lsn) => Promise<number | undefined>;
 
-/** Whether the record that follows `from`, the end of another, reaches beyond `until`. False when its length cannot be read. */
+/**
+ * Whether the record that follows `from` extends beyond `until`. `from` must be the end of a record. Returns false if
+ * the length of the following record cannot be read.
+ */
 export async function isRecordCut(readByte: ByteReader, from: Lsn, until: Lsn, segmentBytes: number): Promise<boolean> {
   if (from + headerBytesBetween(from, from + 1n, segmentBytes) >= until) return true;
   const length = await readRecordLength(readByte, from, segmentBytes);
   return length !== undefined && length > until - from - headerBytesBetween(from, until, segmentBytes);
 }
 
-/** The length of the record that follows `from`, the end of another. 0 if nothing was written there; undefined if it cannot be read. */
+/**
+ * The length of the record that follows `from`, which must be the end of a record. Returns 0 if nothing was written
+ * there, and undefined if the length cannot be read.
+ */
 export async function readRecordLength(
   readByte: ByteReader,
   from: Lsn,

@@ -12,7 +12,7 @@ import { RECORD_CHECKSUM_OFFSET, RECORD_HEADER_BYTES, RECORD_INFO_OFFSET } from 
 const XLOG_NOOP_INFO = 0x20;
 const POSTGRES_TIMELINE = 1;
 
-/** A record that changes nothing. Like the first record of a branch it names no previous one. */
+/** A no-op WAL record. Like the first record of a branch, it has no link to a previous record (`xl_prev` is 0). */
 export function emptyRecord(): Buffer {
   const record = Buffer.alloc(RECORD_HEADER_BYTES);
   record.writeUInt32LE(RECORD_HEADER_BYTES);
@@ -21,7 +21,10 @@ export function emptyRecord(): Buffer {
   return record;
 }
 
-/** The WAL from `at` to the end of an empty record, with the header of a page that begins in it. */
+/**
+ * The bytes of WAL for an empty record written at `at`. Includes a page header if a page begins at `at` or within the
+ * record.
+ */
 export function encodeEmptyRecord(at: Lsn, magic: number, segmentBytes: number): Buffer {
   const record = emptyRecord();
   const bytesOnPage = (WAL_PAGE_BYTES - Number(at % BigInt(WAL_PAGE_BYTES))) % WAL_PAGE_BYTES;

@@ -8,7 +8,7 @@ import {
   RECORD_PREVIOUS_OFFSET,
 } from './wal-record.ts';
 
-// Finds the last commit before a position, reading as few bytes as it can: over HTTP each one costs a request.
+// Finds the last commit before an LSN. Reads as few bytes as possible, because over HTTP each byte costs a request.
 
 export interface Commit {
   /** Where its record begins. */
@@ -17,7 +17,7 @@ export interface Commit {
   readonly timeUs: bigint;
 }
 
-/** The WAL that can be read. `readByte` gives undefined where that fails. */
+/** A range of WAL that is read one byte at a time. `readByte` returns undefined for a byte that it cannot read. */
 export interface SparseWal {
   readonly startLsn: Lsn;
   readonly endLsn: Lsn;
@@ -25,16 +25,22 @@ export interface SparseWal {
   readonly readByte: (position: Lsn) => Promise<number | undefined>;
 }
 
-/** A small transaction has a few records. In a long one the search gives up. */
+/** The search gives up after this many records. A small transaction has only a few, but a long one may have more. */
 const RECORDS_MAX = 48;
-/** Where the WAL ends, no later record points to the last one. It is found only if it is this short. */
+/**
+ * The longest record that the search finds at the very end of the WAL. No later record links to that record, so each
+ * possible length has to be tried.
+ */
 const LAST_RECORD_BYTES_MAX = 248n;
 const HEADER_BYTES = BigInt(RECORD_HEADER_BYTES);
 const RM_XACT_ID = 1n;
 const XACT_KIND_MASK = 0x70n;
 /** XLOG_XACT_COMMIT and XLOG_XACT_COMMIT_PREPARED. */
 const COMMITS = [0x00n, 0x30n];
-/** By its first byte, the size of each header that may precede the data of a commit. The last two end the headers. */
+/**
+ * The sizes of the sub-headers that may lie between a commit record's header and its data, keyed by their first byte
+ * (`XLR_BLOCK_ID_*`). The data follows directly after 254 or 255.
+ */
 const HEADER_SIZES = new Map([
   [252n, 5n],
   [253n, 3n],
@@ -45,7 +51,10 @@ const POSTGRES_EPOCH_US = 946_684_800_000_000n;
 
 class Unreadable extends Error {}
 
-/** Undefined when none is near, when `position` is not the end of a record, or when the WAL cannot be read. */
+/**
+ * Finds the last commit at or before `position`. Returns undefined if there is none within `recordsMax` records, if
+ * `position` is not the end of a record, or if the WAL cannot be read.
+ */
 export async function findLastCommit(
   wal: SparseWal,
   position: Lsn,
@@ -67,7 +76,7 @@ export async function findLastCommit(
   }
 }
 
-/** Whether it is proven that a record ends at `position`, and that this record is no commit. False if that cannot be read. */
+/** Whether it is proven that a record ends at `position` and is not a commit. False if the WAL cannot be read. */
 export async function endsWithoutCommit(wal: SparseWal, position: Lsn): Promise<boolean> {
   const stream = new RecordStream(wal);
   try {
@@ -80,8 +89,9 @@ export async function endsWithoutCommit(wal: SparseWal, position: Lsn): Promise<
 }
 
 /**
- * Whether this WAL was written by replicas that began at `position`. Such replicas have zeros in place of all earlier WAL, so their first
- * record points to a record that is not there, or is the empty record that a rescue writes. False if that cannot be read.
+ * Whether this WAL was written by replicas that began at `position`. Such replicas have zeros in place of all earlier
+ * WAL. So their first record either links to a record that is not there, or is the empty record that a rescue writes.
+ * False if the WAL cannot be read.
  */
 export async function hasNothingBefore(wal: SparseWal, position: Lsn): Promise<boolean> {
   const stream = new RecordStream(wal);
@@ -113,7 +123,10 @@ async function commitTimeOf(stream: RecordStream, start: bigint): Promise<bigint
   throw new Unreadable();
 }
 
-/** Its length has to reach exactly to `end`, and it has to point to a record before it. */
+/**
+ * Finds the start of the last record of the WAL by trying each possible length. A candidate must state a length that
+ * reaches exactly to `end`, and must link to an earlier record. Returns undefined if the WAL continues after `end`.
+ */
 async function findRecordEndingAt(stream: RecordStream, end: bigint): Promise<bigint | undefined> {
   if (stream.has(end, HEADER_BYTES)) return undefined;
   for (let size = HEADER_BYTES + 8n; size <= LAST_RECORD_BYTES_MAX; size += 8n) {
@@ -167,7 +180,10 @@ class RecordStream {
     }, 0n);
   }
 
-  /** The record to which the one at `start` points; undefined if there is none at `start`. */
+  /**
+   * The offset of the previous record, from `xl_prev` of the record at `start`. Undefined if the header at `start` is
+   * outside the WAL, or if its link is not a possible record position in the WAL before `start`.
+   */
   async previousOf(start: bigint): Promise<bigint | undefined> {
     if (!this.has(start, HEADER_BYTES)) return undefined;
     const link = await this.read(start + BigInt(RECORD_PREVIOUS_OFFSET), 8);
@@ -180,5 +196,5 @@ class RecordStream {
 const PAGE = BigInt(WAL_PAGE_BYTES);
 const SHORT = BigInt(SHORT_PAGE_HEADER_BYTES);
 const PER_PAGE = PAGE - SHORT;
-/** By so much the header of a segment's first page is longer. */
+/** How much longer the header of a segment's first page is than that of other pages. */
 const EXTRA = BigInt(LONG_PAGE_HEADER_BYTES) - SHORT;

@@ -14,19 +14,19 @@ type ReadByte = (position: Lsn) => Promise<number | undefined>;
 
 const ALIGNMENT = BigInt(RECORD_ALIGNMENT_BYTES);
 const PAGE = BigInt(WAL_PAGE_BYTES);
-/** More than the largest record with its page headers. */
+/** Upper bound for the distance from a record to the previous one: more than the largest record with page headers. */
 const LINK_DISTANCE_MAX = 2n ** 31n;
 /**
- * Values of `xl_prev` that prove nothing. A hole has zeros. A compute that starts on a branch without knowing the previous record writes
- * 0/28, the first address after a segment's header.
+ * Values of `xl_prev` that prove nothing. A hole has zeros. A compute that starts on a branch without knowing the
+ * previous record writes 0/28, the first address after a segment's header.
  */
 const EMPTY_LINKS = [0n, BigInt(LONG_PAGE_HEADER_BYTES)];
 
 /**
  * Whether it is proven that no record begins at `position`. Undefined when the WAL at `position` cannot be read.
  *
- * Usually the bytes in the place of `xl_prev` decide. If those prove nothing, the records of the page are followed instead, which can
- * take four reads for each of 340 records.
+ * Usually the bytes in the place of `xl_prev` decide. If those prove nothing, the records of the page are followed
+ * instead, which can take four reads for each of 340 records.
  */
 export async function isWithinRecord(
   readByte: ReadByte,
@@ -39,8 +39,8 @@ export async function isWithinRecord(
 }
 
 /**
- * Judges the bytes that would be `xl_prev` if a record began at `position`. That takes only eight reads, so it also suits WAL in remote
- * storage. Undefined when those bytes cannot be read.
+ * Judges the bytes that would be `xl_prev` if a record began at `position`. That takes only eight reads, so it also
+ * suits WAL in remote storage. Undefined when those bytes cannot be read.
  */
 export async function judgeLink(
   readByte: ReadByte,
@@ -58,8 +58,9 @@ export async function judgeLink(
 }
 
 /**
- * Whether a record that begins before `start` reaches past it. The page's header says where the page's first record begins, and each
- * record's length says where the next one begins. False if a hole or an unreadable byte breaks that chain.
+ * Whether a record that begins before `start` reaches past it. The page's header says where the page's first record
+ * begins, and each record's length says where the next one begins. False if a hole or an unreadable byte breaks that
+ * chain.
  */
 async function isCoveredOnPage(readByte: ReadByte, start: bigint, segmentBytes: number): Promise<boolean> {
   const page = start - (start % PAGE);

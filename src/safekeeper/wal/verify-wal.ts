@@ -11,7 +11,9 @@ export interface WalStretch {
   /** A record boundary. With `insideRecord`, the start of a page that may be inside a record. */
   readonly startLsn: Lsn;
   readonly insideRecord: boolean;
-  /** The stretch ends with the first record that ends here or later; undefined for the end of the WAL. */
+  /**
+   * The stretch ends with the first record that ends at or after this LSN. If undefined, it ends where the WAL ends.
+   */
   readonly limitLsn: Lsn | undefined;
   readonly walSegmentSize: number;
   /** `server_version_num`. */
@@ -40,13 +42,15 @@ export interface VerifiedStretch {
   /** End of the last record if it was a switch record: the space from there to `endLsn` is unused. */
   readonly switchedAt: Lsn | undefined;
   /**
-   * Breaks in order. With a limit reading continues at the next file after a break; without one there is exactly one,
-   * the end of the WAL.
+   * The breaks, in LSN order. If the stretch has a limit, reading continues at the next file after a break. If it has
+   * no limit, there is exactly one break: the end of the WAL.
    */
   readonly breaks: readonly WalBreak[];
-  /** Set when there were too many breaks: from here to the limit nothing was read. */
+  /** Set if reading stopped because of too many breaks. The WAL from this LSN to the limit was not read. */
   readonly unreadLsn: Lsn | undefined;
-  /** Readable WAL that is not as it was written: the first few of `oddityCount`. */
+  /**
+   * Places where the WAL is readable, but not as it was written. Lists only the first few; `oddityCount` counts all.
+   */
   readonly oddities: readonly WalOddity[];
   readonly oddityCount: number;
   readonly recordCount: number;
@@ -63,10 +67,10 @@ export interface VerifyBounds {
 /** A multiple of a page that divides every legal segment size. */
 const BUFFER_BYTES = limits.walSegmentSizeMin / 2;
 
-/** Buffers for a verification, which the next one can use again. With two it reads ahead. */
+/** The read buffers of a verification, which later verifications can reuse. Two buffers enable read-ahead. */
 export type WalBuffers = WalWalkRequest['buffers'];
 
-/** Use only the first one where reading ahead does not help. */
+/** Allocates two buffers. Where read-ahead does not help, use only the first. */
 export function allocateWalBuffers(): readonly [Uint8Array, Uint8Array] {
   return [new Uint8Array(BUFFER_BYTES), new Uint8Array(BUFFER_BYTES)];
 }
@@ -120,7 +124,10 @@ function breakOf({ endLsn, stop }: WalkEnd): WalBreak | undefined {
   return { recordLsn: endLsn, lsn: stop.lsn, problem };
 }
 
-/** Start of the next file, where reading can continue: its first page tells how much of an earlier record it holds. */
+/**
+ * The start of the file after a break. Reading can resume there, because the first page header says how many bytes
+ * belong to an earlier record.
+ */
 function nextFile({ recordLsn, lsn: at }: WalBreak, walSegmentSize: number): Lsn | undefined {
   const from = recordLsn > at ? recordLsn : at;
   const next = (from / BigInt(walSegmentSize) + 1n) * BigInt(walSegmentSize);

@@ -52,8 +52,8 @@ export async function findRecordAfterEnd(request: AfterEndRequest): Promise<Lsn 
 }
 
 /**
- * Upper bound for the end of a record that was begun at the end of the WAL, as a crash or an interrupted stream leaves
- * it. Returns the end itself when no record was begun there.
+ * A crash or an interrupted stream can leave an incomplete record at the end of the WAL. Returns an upper bound for the
+ * LSN at which that record would have ended, or `endLsn` if no record was begun there.
  */
 export async function reachOfTornRecord(source: WalSource, endLsn: Lsn, walSegmentSize: number): Promise<Lsn> {
   const segment = segmentNumber(endLsn, walSegmentSize);
@@ -61,7 +61,7 @@ export async function reachOfTornRecord(source: WalSource, endLsn: Lsn, walSegme
   if (file === undefined) return endLsn;
   // On a new page the record starts after the page header, whose length depends on its flags.
   const isAtPage = endLsn % BigInt(WAL_PAGE_BYTES) === 0n;
-  // Elsewhere there may be no more than the first bytes of the record before the end of the file.
+  // Within a page, read only the record's length, because the file may end a few bytes after `endLsn`.
   const bytes = new Uint8Array(isAtPage ? LONG_PAGE_HEADER_BYTES + LENGTH_BYTES : LENGTH_BYTES);
   const view = new DataView(bytes.buffer);
   if ((await file.readAt(bytes, Number(endLsn - segmentStart(segment, walSegmentSize)))) < bytes.length) return endLsn;
@@ -92,7 +92,8 @@ async function searchFile(
     const firstPage = Math.max(0, fromOffset - chunk - ((fromOffset - chunk) % WAL_PAGE_BYTES));
     for (let page = firstPage; page + WAL_PAGE_BYTES <= sizeBytes; page += WAL_PAGE_BYTES) {
       const address = lsn(start + BigInt(chunk + page));
-      // A header only helps up to where the page was read already; after that every position is tried.
+      // On the page where the WAL ends, the header leads only to records that were read already. So try every position
+      // after the end there. On later pages, check the first record, which the header locates.
       const readTo = fromOffset - (chunk + page);
       const found =
         readTo > 0

@@ -10,27 +10,33 @@ import { isWalSegmentSize } from './wal-segment.ts';
 
 /** Bytes that are not as they were written, though a safekeeper reads past them. Postgres would refuse some of them. */
 export type WalOddity =
-  /** The record's link names another previous record: one of the two was not written with its surroundings. */
+  /**
+   * The record's `xl_prev` is not the LSN of the record before it. So one of the two records was not written together
+   * with the WAL around it.
+   */
   | { readonly kind: 'PreviousRecord'; readonly lsn: Lsn; readonly statedLsn: Lsn; readonly expectedLsn: Lsn }
   /** A field of the page header at `lsn` has an impossible value. */
   | { readonly kind: 'PageHeader'; readonly lsn: Lsn; readonly field: string; readonly stated: string }
   /** The unused bytes after the record that ends at `lsn` are not zero. */
   | { readonly kind: 'Padding'; readonly lsn: Lsn };
 
-/** Postgres has one more flag, for a record that was given up and overwritten. Safekeepers end the WAL there. */
+/**
+ * The page flags that valid WAL may have. Postgres has one more, for an aborted record that was overwritten, but
+ * safekeepers treat such a page as the end of the WAL.
+ */
 const KNOWN_FLAGS = FIRST_IS_CONTRECORD | LONG_HEADER | MAY_REMOVE_BACKUP_BLOCKS;
 const TIMELINE_OFFSET = 4;
 const PADDING_OFFSET = 20;
 const SYSTEM_ID_OFFSET = 24;
 const SEGMENT_SIZE_OFFSET = 32;
 const PAGE_SIZE_OFFSET = 36;
-/** Bound for the Postgres timeline of a page whose predecessor was not read. */
+/** The highest Postgres timeline id that is accepted on the first page read, when no earlier page gives a bound. */
 const FIRST_TIMELINE_MAX = 16;
 const UNKNOWN = -1;
 
 /**
- * Checks what a {@link WalScanner} reads, beyond what the scanner itself needs. LSNs are passed as two halves, because
- * a bigint for each record would take longer than its checksum. It keeps the first `oddityCountMax` findings.
+ * Makes additional checks on the WAL that a {@link WalScanner} reads, and keeps the first `oddityCountMax` findings.
+ * LSNs are passed as two 32-bit halves, because creating a bigint for each record would take longer than its checksum.
  */
 export class WalAudit {
   private readonly systemId: bigint;
@@ -38,7 +44,10 @@ export class WalAudit {
   private readonly found: WalOddity[] = [];
   private foundCount = 0;
   private records = 0;
-  /** A promoted replica continues with the next Postgres timeline, and a new compute with 1 again. */
+  /**
+   * The highest Postgres timeline id that the next page may have. A promoted standby raises the id by one, and a new
+   * compute starts at 1 again.
+   */
   private timelineMax = FIRST_TIMELINE_MAX;
   private previousLow = UNKNOWN;
   private previousHigh = UNKNOWN;
@@ -72,7 +81,7 @@ export class WalAudit {
     return this.previousLow === UNKNOWN ? undefined : join(this.previousHigh, this.previousLow);
   }
 
-  /** Call it when the next record does not follow the last one. */
+  /** Call this after skipping WAL, so that the next record's link is not compared with the last record read. */
   forgetLastRecord(): void {
     this.previousLow = UNKNOWN;
   }

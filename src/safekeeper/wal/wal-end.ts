@@ -10,7 +10,7 @@ export interface WalEndRequest {
   readonly source: WalSource;
   /** A record boundary: commit_lsn of the control file. */
   readonly startLsn: Lsn;
-  /** Size of the files. Their WAL may come from a cluster with another segment size. */
+  /** The size of the segment files. It may differ from the segment size of the Postgres cluster that wrote the WAL. */
   readonly walSegmentSize: number;
   /** `server_version_num` of a version in {@link POSTGRES_VERSIONS}. */
   readonly pgVersion: number;

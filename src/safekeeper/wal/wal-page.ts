@@ -67,10 +67,12 @@ export interface WalPageHeader {
 }
 
 /**
- * Reads the page header at `offset`, which must have {@link SHORT_PAGE_HEADER_BYTES}. Returns undefined unless magic
- * and address are those of the page at LSN `address`. Like safekeepers it ignores the timeline and unknown flags. The
- * long-header flag is believed only where a segment of some legal size can start, because safekeepers store WAL of 16
- * MiB segments in files of any size.
+ * Reads the page header at `offset`, from where `view` must have at least {@link SHORT_PAGE_HEADER_BYTES}. Returns
+ * undefined unless the header has this `magic` and this `address`. Like safekeepers, it ignores the Postgres timeline
+ * id and unknown flags.
+ *
+ * The long-header flag counts at any address where a segment of some legal size could start, and nowhere else. The file
+ * size cannot decide this, because safekeepers store WAL of 16 MiB segments in files of any size.
  */
 export function readWalPageHeader(
   view: DataView,

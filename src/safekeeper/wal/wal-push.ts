@@ -4,16 +4,16 @@ import type { Lsn } from '../../domain/lsn.ts';
 import type { Term } from '../../domain/term.ts';
 import { type Messages, startCopy, u32, type WalConnection, withLength } from './wal-stream.ts';
 
-/** WAL for a replica that has no WAL after `from`, and has voted in `term`. */
+/** WAL to append to a replica. The replica must have voted in `term`, and have no other WAL after `from`. */
 export interface WalPush {
   readonly timeline: TenantTimelineId;
   readonly generation: number;
   readonly term: Term;
   readonly from: Lsn;
   readonly wal: Buffer;
-  /** Whether the replica has it from an earlier attempt. */
+  /** Whether the replica already has `wal` from an earlier push. If so, the bytes are not sent again. */
   readonly isStored: boolean;
-  /** Only once a majority has stored it. */
+  /** Whether to mark `wal` as committed. Set this only after a majority has stored it. */
   readonly isCommitted: boolean;
   /** Major version. */
   readonly pgVersion: number;
@@ -22,15 +22,18 @@ export interface WalPush {
 
 const COMMAND = "START_WAL_PUSH (proto_version '3', allow_timeline_creation 'false')";
 const RESPONSE_BYTES_MAX = 64 * 1024;
-/** `a`, the generation, the term, and the position up to which WAL is stored. */
+/** The part of an append response that is read: the tag `a`, the generation, the term and the flush LSN. */
 const APPEND_RESPONSE_BYTES = 21;
 
-/** Speaks to a safekeeper as the elected walproposer does. Resolves once it has confirmed the WAL; throws a Failure otherwise. */
+/**
+ * Sends WAL to a safekeeper with the protocol of an elected walproposer. Resolves once the safekeeper has confirmed
+ * that it stored the WAL, and throws a Failure otherwise.
+ */
 export async function pushWal(connection: WalConnection, token: string | undefined, push: WalPush): Promise<void> {
   const { timeline, generation, term, from, wal, isStored, isCommitted } = push;
   const messages = await startCopy(connection, timeline, token, COMMAND);
   const send = (...parts: string[]) => connection.write(`d${withLength(parts.join(''))}`);
-  // Without a configuration and a system id the greeting changes nothing.
+  // The greeting has no membership configuration and no system id, so that it changes nothing on the safekeeper.
   const [noMembers, ids] = [u32(0).repeat(3), `${timeline.tenantId}\0${timeline.timelineId}\0`];
   send('g', ids, noMembers, u32(push.pgVersion * 10_000), u64(0n), u32(push.segmentBytes));
   await receive(messages);
@@ -43,7 +46,8 @@ export async function pushWal(connection: WalConnection, token: string | undefin
     const response = await receive(messages);
     if (response.length < APPEND_RESPONSE_BYTES || response.toString('latin1', 0, 1) !== 'a') continue;
     if (response.readBigUInt64BE(5) !== term) throw new Failure('WalNotStreamed', 'a compute was elected meanwhile');
-    // It names only the commit position in its control file, which follows minutes later.
+    // Wait only for the flush LSN. The commit LSN in the response comes from the control file, which is updated only
+    // minutes later.
     if (response.readBigUInt64BE(13) >= end) return;
   }
 }

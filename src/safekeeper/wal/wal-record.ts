@@ -16,7 +16,7 @@ export const RECORD_BYTES_MAX = 1024 * 1024 * 1024;
 export const XLOG_RESOURCE_MANAGER = 0;
 export const XLOG_SWITCH_INFO = 0x40;
 
-/** `header` starts at `offset`. The rest of the segment after a switch record is unused. */
+/** Whether the record header at `offset` is that of a switch record, after which the rest of the segment is unused. */
 export function isSwitchRecord(header: Uint8Array, offset: number): boolean {
   return (
     header[offset + RECORD_MANAGER_OFFSET] === XLOG_RESOURCE_MANAGER &&

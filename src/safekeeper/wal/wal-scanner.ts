@@ -37,7 +37,7 @@ export type WalProblem =
   | 'RecordChecksum';
 
 export interface WalScannerOptions {
-  /** The start is a page inside an unknown record, whose rest is skipped. */
+  /** The scan starts at a page that may begin in the middle of a record. The rest of that record is skipped. */
   readonly insideRecord?: boolean;
   /** Scanning stops with the first record that ends here or later. */
   readonly limitLsn?: Lsn;
@@ -70,7 +70,10 @@ export class WalScanner {
   private to = 0;
   private limitOffset = Infinity;
   private endOffset = INVALID;
-  /** Records before `validOffset` have right checksums. From there to `triedOffset` each needs its own check. */
+  /**
+   * The records before `validOffset` have passed the page's combined checksum. Those from there to `triedOffset` must
+   * be checked one by one.
+   */
   private validOffset = 0;
   private triedOffset = 0;
   private switched = false;
@@ -85,9 +88,9 @@ export class WalScanner {
   private pendingCrc = 0;
   private pendingHigh = 0;
   private pendingLow = 0;
-  /** The next page header says how much of a record to skip. */
+  /** The scan may start in the middle of a record. The first page header will say how many bytes to skip. */
   private isInside: boolean;
-  /** Whether that record is being skipped. */
+  /** Whether the scanner is now skipping the rest of the record in which the scan started. */
   private isTransientProgress = false;
   private boundary: Lsn | undefined;
 
@@ -156,7 +159,7 @@ export class WalScanner {
       return this.refuse(at, hasPageMagic(this.view, at, this.magic) ? 'PageAddress' : 'PageMagic');
     }
     if (this.isInside && header.isContinuation) this.pendingBytes = header.remainingBytes;
-    // Safekeepers mark the page on which a timeline begins as a continuation, if need be of nothing.
+    // Safekeepers mark a timeline's first page as a continuation, even if it continues no record (0 bytes remain).
     const isExpected = this.isInside || header.isContinuation === this.pendingBytes > 0;
     if (!isExpected || header.remainingBytes !== this.pendingBytes) {
       return this.refuse(at, 'Continuation');

@@ -5,7 +5,7 @@ import { INVALID_LSN, type Lsn, lsn, minLsn } from '../../domain/lsn.ts';
 /** Number of a WAL segment: LSN divided by the segment size. */
 export type SegmentNumber = Brand<bigint, 'SegmentNumber'>;
 
-/** Postgres timeline id. Safekeepers only know 1. */
+/** The Postgres timeline id in segment names. Safekeepers always use 1. */
 export const POSTGRES_TIMELINE_ID = 1n;
 const PARTIAL_SUFFIX = '.partial';
 const SEGMENT_NAME = /^([0-9A-F]{8})([0-9A-F]{8})([0-9A-F]{8})(\.partial)?$/;
@@ -85,9 +85,9 @@ export interface SnapshotPositions {
 }
 
 /**
- * The segments that a snapshot of a resident timeline must contain: from the oldest one that the pageserver or remote
- * storage may lack to that of the last byte. Undefined when there are none: nothing was written yet, or all of it is
- * elsewhere.
+ * The segments that a snapshot must contain if the timeline is not offloaded. They range from the oldest segment that
+ * the pageserver or remote storage may lack, to the segment with the last byte of WAL. Undefined if there are none:
+ * nothing was written yet, or all WAL is stored elsewhere.
  */
 export function snapshotSegmentRange(positions: SnapshotPositions): SegmentRange | undefined {
   const horizon = minLsn(positions.remoteConsistentLsn, positions.backupLsn);
@@ -99,8 +99,8 @@ export function snapshotSegmentRange(positions: SnapshotPositions): SegmentRange
 }
 
 /**
- * Why a safekeeper breaks off its snapshot of a timeline with so much WAL that remote storage or the pageservers lack.
- * Undefined when it is short enough.
+ * A safekeeper aborts a snapshot that would have too many segments, which happens when remote storage or the
+ * pageservers lag far behind. Returns a message that says so, or undefined if the snapshot is within the limit.
  */
 export function explainLength(positions: SnapshotPositions): string | undefined {
   const range = snapshotSegmentRange(positions);

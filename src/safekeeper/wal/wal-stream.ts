@@ -6,9 +6,9 @@ import type { Term } from '../../domain/term.ts';
 
 /** A connection that is read as in `src/http/socket-reader.ts`. */
 export interface WalConnection {
-  /** The reader may change the bytes. */
+  /** Returns the next chunk, or undefined when the connection has ended. The caller may modify the bytes. */
   read(): Promise<Uint8Array | undefined>;
-  /** One byte for each character. */
+  /** Sends each character of `text` as one byte. */
   write(text: string): void;
 }
 
@@ -33,9 +33,9 @@ export const SSL_REQUEST = { request: withLength(u32(80_877_103)), consent: 'S' 
 const PROTOCOL_VERSION = 196_608;
 const AUTHENTICATION_OK = 0;
 const CLEARTEXT_PASSWORD = 3;
-/** Bound for all messages but those with WAL. */
+/** Maximum size of a message, except for copy data, which carries the WAL. */
 const MESSAGE_BYTES_MAX = 64 * 1024;
-/** Start of the WAL, end of all WAL, and a time, of 8 bytes each. */
+/** The header of a WAL message: the message's start LSN, the end of the server's WAL and a time, 8 bytes each. */
 const WAL_HEADER_BYTES = 24;
 /** Everything of a message before its WAL: `d`, the length, `w` and the header. */
 const WAL_PREFIX_BYTES = 6 + WAL_HEADER_BYTES;
@@ -43,8 +43,8 @@ const [COPY_DATA, WAL_DATA] = Buffer.from('dw');
 /** Safekeepers close a connection from which nothing has arrived for 10 minutes. */
 const SIGN_OF_LIFE_MS = 60_000;
 /**
- * The status of a standby: three positions, a time, and whether it wants a response. With all of them 0 it says only
- * that we are still there, and no WAL is kept for us.
+ * A keepalive, sent as a standby status update: three LSNs, a time and a "reply requested" flag. All are 0, so the
+ * safekeeper learns only that this client is still there, and retains no WAL for it.
  */
 const SIGN_OF_LIFE = `d${withLength(`r${'\0'.repeat(33)}`)}`;
 
@@ -85,8 +85,11 @@ export class WalStream {
   }
 
   /**
-   * The next WAL without a gap, valid until the next call: all that has arrived, because each piece costs its reader more
-   * than moving the bytes together. Throws a Failure `WalNotStreamed` when there is no more.
+   * Returns the next bytes of WAL, which are valid until the next call. Throws a Failure `WalNotStreamed` if there is
+   * no more WAL.
+   *
+   * The WAL of all messages that have arrived is joined into one piece. Moving the bytes is cheaper than having the
+   * caller process each message separately.
    */
   async read(): Promise<Uint8Array> {
     this.showLife();
@@ -111,7 +114,7 @@ export class WalStream {
   private async nextMessage(): Promise<void> {
     const { kind, sizeBytes } = await this.messages.next();
     const type = kind === 'd' ? (await this.messages.take(1)).toString('latin1') : kind;
-    // A safekeeper without more WAL only shows that it is alive.
+    // A safekeeper that has no more WAL to send sends a keepalive message instead.
     if (type !== 'w') throw notStreamed(`there is no WAL at ${formatLsn(this.position)}`);
     const header = await this.messages.take(WAL_HEADER_BYTES);
     this.left = sizeBytes - 1 - WAL_HEADER_BYTES;
@@ -127,7 +130,10 @@ export class WalStream {
   }
 }
 
-/** 0 unless `bytes` begin with the prefix of a message with the WAL at `position`. `nextMessage` judges all others. */
+/**
+ * If `bytes` begin with the whole prefix of a WAL message for `position`, returns the number of WAL bytes in that
+ * message. Returns 0 for anything else, which is left for `nextMessage` to read.
+ */
 function walBytesOf(bytes: Uint8Array, position: Lsn): number {
   if (bytes.length < WAL_PREFIX_BYTES || bytes[0] !== COPY_DATA || bytes[5] !== WAL_DATA) return 0;
   const prefix = new DataView(bytes.buffer, bytes.byteOffset, WAL_PREFIX_BYTES);
@@ -170,7 +176,10 @@ export class Messages {
     this.connection = connection;
   }
 
-  /** The next message, whose body must be read to its end. An error of the server is thrown. */
+  /**
+   * Reads the header of the next message. The caller must then read the whole body. Throws if the message is an error
+   * from the server.
+   */
   async next(): Promise<{ readonly kind: string; readonly sizeBytes: number }> {
     const header = await this.take(5);
     const kind = header.toString('latin1', 0, 1);

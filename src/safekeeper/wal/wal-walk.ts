@@ -31,14 +31,14 @@ export interface WalWalkRequest {
   readonly insideRecord?: boolean;
   /** The walk stops with the first record that ends here or later. */
   readonly limitLsn?: Lsn;
-  /** Size of the files. Their WAL may come from a cluster with another segment size. */
+  /** The size of the segment files. It may differ from the segment size of the Postgres cluster that wrote the WAL. */
   readonly walSegmentSize: number;
   /** Magic of the cluster's pages. */
   readonly magic: number;
   readonly audit?: WalAudit;
   /**
-   * Buffers of equal size, a multiple of a page that divides 1 MiB. With two, one is filled while the other is scanned,
-   * and the last read may be in vain.
+   * Read buffers of equal size. The size must be a multiple of a page and divide 1 MiB. With two buffers, one is filled
+   * while the other is scanned, so the walk may read one chunk that it does not need.
    */
   readonly buffers: readonly [Uint8Array] | readonly [Uint8Array, Uint8Array];
   readonly signal: AbortSignal;
@@ -65,7 +65,7 @@ export interface WalkEnd {
 
 /** The only segment size of clusters that safekeepers accept. */
 export const CLUSTER_SEGMENT_BYTES = 16 * 1024 * 1024;
-/** The last segment of the address space is not used, because its end would not be an LSN. */
+/** The number of possible LSNs. The very last segment is never read, because its end would not be a valid LSN. */
 export const LSN_VALUES = 2n ** 64n;
 
 /**
@@ -149,7 +149,7 @@ async function scanFile(
     const result = scanner.scan({ ...piece, address: lsn(start + BigInt(chunk)) });
     const stop = stopOf(result, scanner, lsn(start + BigInt(chunk + piece.to)), piece.to < chunkBytes);
     if (stop !== 'Read') {
-      // The file is about to be closed, and nobody needs what lies after the end.
+      // Let the read-ahead finish before the file is closed. Ignore its errors, because its data is not needed.
       if (isAhead) await next.catch(() => undefined);
       return stop;
     }
@@ -176,10 +176,12 @@ function isLastOfAll(segment: SegmentNumber, walSegmentSize: number): boolean {
 }
 
 /**
- * The size that a switch record jumps by. If the cluster's segments are as large as the files, the header of each file
- * says so; otherwise {@link CLUSTER_SEGMENT_BYTES} is the only possible size. Any other size in a header, which has no
- * checksum, is damage and would move the end far too far. A file that begins inside a segment, or with the start of the
- * timeline, has no such header.
+ * The segment size of the Postgres cluster, which decides where the WAL continues after a switch record.
+ *
+ * It is the file size if the file's first page header states that size. Otherwise it can only be
+ * {@link CLUSTER_SEGMENT_BYTES}. Page headers have no checksum, so any other stated size is damage, and using it would
+ * put the end of the WAL much too far. A file has no such header if it begins in the middle of one of the cluster's
+ * segments, or if the timeline starts in it.
  */
 async function clusterSegmentSize(file: WalFile, start: Lsn, walSegmentSize: number, magic: number): Promise<number> {
   const header = new Uint8Array(LONG_PAGE_HEADER_BYTES);
