@@ -5,7 +5,7 @@ import { describeError, oneOrAll } from '../../base/failure.ts';
 import type { AccessSource } from '../../kube/access/kube-access.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import { KubeClient, type Selection } from '../../kube/kube-client.ts';
-import type { KubeList, KubeObject, ResourceType } from '../../kube/object.ts';
+import { keyOf, type KubeList, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import type { Runtime } from '../../kube/runtime.ts';
 import { Reflector } from '../../kube/watching/reflector.ts';
 import type { Change } from '../../kube/watching/store.ts';
@@ -118,7 +118,7 @@ export class LiveStore implements AsyncDisposable {
       if (!isReplay && includesTimeline(this.scope, change.object)) onChange(change);
     });
     const clusters = this.clusters.store.subscribe((change) => {
-      if (!isReplay && includesCluster(this.scope, change.object, new Set())) onChange(change);
+      if (!isReplay && this.showsCluster(change.object)) onChange(change);
     });
     isReplay = false;
     return {
@@ -133,6 +133,16 @@ export class LiveStore implements AsyncDisposable {
     this.ended.abort();
     await Promise.all(this.running);
     await this.client[Symbol.asyncDispose]();
+  }
+
+  /** With a selector, a cluster is shown only while one of its timelines is selected. */
+  private showsCluster(cluster: SafekeeperCluster): boolean {
+    if (!clustersFollow(this.scope)) return includesCluster(this.scope, cluster, new Set());
+    const key = keyOf(cluster);
+    for (const timeline of this.timelines.store.values()) {
+      if (includesTimeline(this.scope, timeline) && clusterKeyOf(timeline) === key) return true;
+    }
+    return false;
   }
 
   private onAnswer(error: unknown): void {

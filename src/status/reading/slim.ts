@@ -36,6 +36,7 @@ export function slimTimeline(timeline: SafekeeperTimeline): SafekeeperTimeline {
     status: {
       ...(status.redundancy === undefined ? {} : { redundancy: status.redundancy }),
       ...(conditions === undefined ? {} : { conditions }),
+      ...(status.replacement === undefined ? {} : { replacement: status.replacement }),
     },
   };
 }

@@ -4,6 +4,7 @@ import { CLUSTER_RESOURCE } from '../../../src/api/names.ts';
 import { LiveStore } from '../../../src/status/reading/live-store.ts';
 import type { OperatorNotice } from '../../../src/status/model/operator-notice.ts';
 import { type Scope, wantsDetails } from '../../../src/status/model/scope.ts';
+import { newListOf } from '../../../src/status/model/timeline.ts';
 import { watchStatus } from '../../../src/status/text/watch.ts';
 import { parseTargets } from '../../../src/status/objects/targets.ts';
 import type { Output } from '../../../src/terminal/output.ts';
@@ -56,8 +57,8 @@ function output(isTTY: boolean): Output {
   };
 }
 
-async function start(isTTY: boolean, args: string[] = [], isWide = false, connectionArguments = ''): Promise<void> {
-  const scope: Scope = { namespace: world.namespace, targets: parseTargets(args), isWide };
+async function start(isTTY: boolean, args: string[] = [], more: Partial<Scope> = {}, connectionArguments = '') {
+  const scope: Scope = { namespace: world.namespace, targets: parseTargets(args), ...more };
   const store = new LiveStore(world.access, world.runtime, scope);
   await store.start([], NEVER);
   const options = {
@@ -163,12 +164,34 @@ test('watches only what was requested', async () => {
   expect(written).not.toMatch(/\/a /);
 });
 
+test('with a selector, reports changes of the clusters of the selected timelines, and of no others', async () => {
+  await world.put(clusterObject('other', PULLING));
+  await world.put(timelineObject('c', redundantStatus()), { team: 'blue' });
+  await start(false, [], { labelSelector: 'team=blue' });
+  await expect.poll(() => written).toContain('● 3/3  c\n');
+  for (const name of ['other', 'main'])
+    await world.client.delete(CLUSTER_RESOURCE, { namespace: world.namespace, name }, {}, NEVER);
+  await expect.poll(() => written).toMatch(/main {2}deleted\n$/);
+  expect(written).not.toContain('other');
+});
+
+test('names a healthy timeline whose compute needs the new list of safekeepers, as status without --watch does', async () => {
+  const replacement = { safekeepers: [3], hasMoved: true, computeHasList: false, neonSafekeepers: 'sk-4:5454' };
+  await world.writeStatus('a', { replacement });
+  await using store = new LiveStore(world.access, world.runtime, {
+    namespace: world.namespace,
+    targets: parseTargets([]),
+  });
+  await store.start([], NEVER);
+  expect(store.overview(20).timelines.map(newListOf)).toEqual([undefined, "neon.safekeepers = 'sk-4:5454'"]);
+});
+
 test.each([
   ['asked for by name', ['skt/a'], false],
   ['wide', [], true],
 ])('all that is known of a redundant timeline is shown when it is %s', async (_how, args, isWide) => {
   await world.writeStatus('a', { history: [RECOVERED] });
-  await start(false, args, isWide);
+  await start(false, args, { isWide });
   await expect
     .poll(() => written)
     .toMatch(/● 3\/3 {2}a\n(.|\n)* term 7 (.|\n)* Recovered safekeeper 2 from safekeeper 1 in 12s, /);
@@ -196,7 +219,7 @@ test('fails at once when nothing can be read', async () => {
 });
 
 test("a command in the line of a change has the reader's context", async () => {
-  await start(false, [], false, ' --context prod');
+  await start(false, [], {}, ' --context prod');
   await world.writeStatus('a', { ...proposedStatus(), message: 'Needs you: run `kubectl get pods -n neon`.' });
   await expect
     .poll(() => written)
