@@ -124,18 +124,18 @@ function firstRecordOf(
   if (header === undefined) return undefined;
   const rest = header.isContinuation ? header.remainingBytes : 0;
   const at = alignRecord(page + header.sizeBytes + rest);
-  return isObject(bytes, view, at, page + WAL_PAGE_BYTES) ? at : undefined;
+  return isValidRecord(bytes, view, at, page + WAL_PAGE_BYTES) ? at : undefined;
 }
 
 /** Tries every position after `from`. */
 function searchEverywhere(bytes: Uint8Array, view: DataView, page: number, from: number): number | undefined {
   const end = page + WAL_PAGE_BYTES;
   const first = alignRecord(Math.max(from + 1, page + SHORT_PAGE_HEADER_BYTES));
-  for (let at = first; at < end; at += RECORD_ALIGNMENT_BYTES) if (isObject(bytes, view, at, end)) return at;
+  for (let at = first; at < end; at += RECORD_ALIGNMENT_BYTES) if (isValidRecord(bytes, view, at, end)) return at;
   return undefined;
 }
 
-function isObject(bytes: Uint8Array, view: DataView, at: number, end: number): boolean {
+function isValidRecord(bytes: Uint8Array, view: DataView, at: number, end: number): boolean {
   if (at + RECORD_HEADER_BYTES > end) return false;
   const sizeBytes = view.getUint32(at, true);
   if (sizeBytes < RECORD_HEADER_BYTES || at + sizeBytes > end) return false;

@@ -122,7 +122,8 @@ export class WalAudit {
     this.compare(address, 'padding', padding, padding === 0);
     if (!isLong) return;
     const systemId = view.getBigUint64(offset + SYSTEM_ID_OFFSET, true);
-    this.compare(address, 'system id', systemId, this.systemId === 0n || systemId === this.systemId);
+    // 0 means unknown. A page has it if a rescue wrote the page before a compute had told the new replica its system id.
+    this.compare(address, 'system id', systemId, this.systemId === 0n || systemId === 0n || systemId === this.systemId);
     const segmentSize = view.getUint32(offset + SEGMENT_SIZE_OFFSET, true);
     const startsSegment = isWalSegmentSize(segmentSize) && address % BigInt(segmentSize) === 0n;
     this.compare(address, 'segment size', segmentSize, startsSegment);

@@ -91,7 +91,7 @@ export class WalScanner {
   /** The scan may start in the middle of a record. The first page header will say how many bytes to skip. */
   private isInside: boolean;
   /** Whether the scanner is now skipping the rest of the record in which the scan started. */
-  private isTransientProgress = false;
+  private isSkipping = false;
   private boundary: Lsn | undefined;
 
   /** `startLsn` is a record boundary or the start of a page; `magic` is that of the cluster's pages. */
@@ -167,8 +167,8 @@ export class WalScanner {
     this.audit?.pageHeader(this.view, at, header.sizeBytes, address);
     if (this.isInside) {
       this.isInside = false;
-      this.isTransientProgress = this.pendingBytes > 0;
-      if (!this.isTransientProgress) {
+      this.isSkipping = this.pendingBytes > 0;
+      if (!this.isSkipping) {
         this.boundary = lsn(address);
         this.endOffset = at + header.sizeBytes;
       }
@@ -215,7 +215,7 @@ export class WalScanner {
   private continueRecord(at: number): number {
     const next = Math.min(this.pageEnd(at), at + this.pendingBytes);
     this.pendingBytes -= next - at;
-    if (this.isTransientProgress) return this.pendingBytes > 0 ? next : this.endPassing(next);
+    if (this.isSkipping) return this.pendingBytes > 0 ? next : this.endPassing(next);
     const headerBytes = Math.min(RECORD_HEADER_BYTES - this.headerFill, next - at);
     if (headerBytes > 0) {
       this.header.set(this.bytes.subarray(at, at + headerBytes), this.headerFill);
@@ -235,7 +235,7 @@ export class WalScanner {
   }
 
   private endPassing(end: number): number {
-    this.isTransientProgress = false;
+    this.isSkipping = false;
     this.endOffset = alignRecord(end);
     this.boundary = lsn(this.address + BigInt(this.endOffset));
     return this.endOffset;

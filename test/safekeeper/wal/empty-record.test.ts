@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
 import { lsn } from '../../../src/domain/lsn.ts';
 import { encodeEmptyRecord } from '../../../src/safekeeper/wal/empty-record.ts';
+import { WalAudit } from '../../../src/safekeeper/wal/wal-audit.ts';
 import { WAL_PAGE_BYTES, walPageMagic } from '../../../src/safekeeper/wal/wal-page.ts';
 import { WalScanner } from '../../../src/safekeeper/wal/wal-scanner.ts';
 
 const SEGMENT = 16 << 20;
+const SYSTEM_ID = 7_400_000_000_000_000_001n;
 const MAGIC = walPageMagic(170_000)!;
 
 test.each([
@@ -20,7 +22,10 @@ test.each([
   const from = at % WAL_PAGE_BYTES;
   const bytes = new Uint8Array(2 * WAL_PAGE_BYTES);
   bytes.set(wal, from);
-  const scanner = new WalScanner(start, MAGIC);
+  // The rescue writes the record before a compute has told the new replica its system id.
+  const audit = new WalAudit(SYSTEM_ID, 1);
+  const scanner = new WalScanner(start, MAGIC, { audit });
   scanner.scan({ bytes, address: lsn(BigInt(at - from)), from, to: bytes.length });
   expect([wal.length, scanner.endLsn]).toEqual([sizeBytes, BigInt(at + sizeBytes)]);
+  expect(audit.oddities).toEqual([]);
 });
