@@ -51,6 +51,7 @@ export function memberSources({ cluster, record, tracking, spec }: ReconcileCont
     declared: spec?.members,
     cluster: cluster.memberIds,
     lastKnown: members,
+    isConfigured,
     isReseeded: isConfigured && record.memberFacts.needsSeeds,
     // During a rescue, the operator asks the storage controller for the members. Use that answer unless the baseline has a higher
     // membership generation, which means that the timeline has been migrated since.

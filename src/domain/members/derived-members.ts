@@ -143,30 +143,39 @@ function fromMemory(
   };
 }
 
-function fromCluster(
-  { cluster, allowsSmallCluster, listedBy = [], lastWhole = [] }: MemberSources,
-  holders: readonly SafekeeperId[],
-): MemberResolution {
+/**
+ * Refuses to guess the members if a known member has been removed from the SafekeeperCluster, because computes may still use the removed
+ * member. Say that safekeeper 3 was removed, and safekeeper 4 has got a copy of the timeline, by hand or from `restore`. That copy does not
+ * prove that the computes have switched from 3 to 4.
+ */
+function removedMember(
+  { listedBy = [], lastWhole = [], isConfigured, replacements }: MemberSources,
+  cluster: readonly SafekeeperId[],
+): MemberResolution | undefined {
+  // While a timeline has a configuration, `lastWhole` is not kept, and only its members are remembered in `listedBy`.
+  const wasMember = (id: SafekeeperId) =>
+    lastWhole.includes(id) || (isConfigured === true && replacements?.has(id) !== true);
+  const member = listedBy.find((id) => !cluster.includes(id) && wasMember(id));
+  if (member === undefined) return undefined;
+  const byCompute = cluster.length === USUAL_MEMBER_COUNT ? 'start a compute, or ' : '';
+  const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If the computes' setting neon.safekeepers now names ${formatIds(cluster)}, confirm the new members: ${byCompute}set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;
+  return { kind: 'MembersUnknown', message };
+}
+
+function fromCluster(sources: MemberSources, holders: readonly SafekeeperId[]): MemberResolution {
+  const { cluster, allowsSmallCluster, listedBy = [] } = sources;
   const stranger = cluster === undefined ? undefined : holders.find((id) => !cluster.includes(id));
   if (cluster !== undefined && stranger === undefined) {
     const members = plainMembers(cluster);
     if (cluster.length === USUAL_MEMBER_COUNT) {
       const departed = listedBy.find((id) => !cluster.includes(id));
       if (departed === undefined) return { kind: 'Members', members };
-      // If a member has been removed from the SafekeeperCluster, treat the members as unknown, because computes may still use the removed
-      // member. Say that safekeeper 3 was removed, and safekeeper 4 has got a copy of the timeline, by hand or from `restore`. That copy
-      // does not prove that the computes have switched from 3 to 4.
-      const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
-      if (member !== undefined) {
-        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If the computes' setting neon.safekeepers now names ${formatIds(cluster)}, confirm the new members: start a compute, or set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;
-        return { kind: 'MembersUnknown', message };
-      }
       const message = `Safekeeper ${departed} was removed from the cluster, and may be a member of the timeline.`;
-      return { kind: 'MembersUnsure', members, message };
+      return removedMember(sources, cluster) ?? { kind: 'MembersUnsure', members, message };
     }
     if (allowsSmallCluster === true && cluster.length > 0 && cluster.length < USUAL_MEMBER_COUNT) {
       const message = `The cluster has only ${cluster.length} of the usual three safekeepers, and the timeline was never seen on every one of them. A safekeeper outside the cluster may be a member, too.`;
-      return { kind: 'MembersUnsure', members, message };
+      return removedMember(sources, cluster) ?? { kind: 'MembersUnsure', members, message };
     }
   }
   return {

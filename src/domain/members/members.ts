@@ -17,6 +17,8 @@ export interface MemberSources {
    * replica to copy from.
    */
   readonly lastKnown?: readonly SafekeeperId[];
+  /** Whether the timeline had a membership configuration, even if no replica that responds has it any more. */
+  readonly isConfigured?: boolean;
   /**
    * True while a rescue replaces all replicas. The membership configuration disappears with the old replicas, so the members are taken from
    * `lastKnown` instead.

@@ -30,6 +30,16 @@ test('a cluster of three is not taken for the members when another safekeeper ha
 });
 
 test.each([
+  ['three', ids(2, 3, 4)],
+  ['two', ids(2, 4)],
+])('a cluster of %s is not taken for the members when a member of a lost configuration has left it', (_, cluster) => {
+  const sources = { declared: undefined, cluster, listedBy: ids(1, 2), allowsSmallCluster: true };
+  const observation = observe({ 2: OK, 4: LOST });
+  expect(resolveMembers(observation, sources).kind).toBe('MembersUnsure');
+  expect(resolveMembers(observation, { ...sources, isConfigured: true }).kind).toBe('MembersUnknown');
+});
+
+test.each([
   ['that had the timeline has deleted it', DELETED, ids(1, 2, 3), [], 'Deleted'],
   ['that was added again has only an old tombstone', DELETED, ids(2, 3), [], 'NotFound'],
   ['that has refused the copy has deleted it', DELETED, ids(2, 3), ids(1), 'Deleted'],
