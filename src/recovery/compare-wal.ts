@@ -8,7 +8,8 @@ import type { WalRange } from '../safekeeper/http-api/wal-digest.ts';
 import { segmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
 
 // Compares the members' WAL by digests ("Equal bytes" in docs/internals/recovery.md). Committed WAL is the same on all
-// members, so different digests prove that some replica is damaged.
+// members of one history, so different digests mean damage. Two versions that both pass their record checksums are two
+// histories instead, which this check does not report.
 
 /**
  * The result of checking a segment's WAL records against their checksums. `Odd` means that the records are valid, but a
