@@ -65,7 +65,7 @@ export async function openWalCopy(
     return generatedBody((stopped) => {
       // Close the connection when the body is destroyed, even if nobody has started to read the body.
       stopped.addEventListener('abort', () => source.reader.destroy(stopped.reason as Error), { once: true });
-      return archive(source, options, stopped);
+      return archive(source, options, stopped, signal);
     });
   } catch {
     signal.throwIfAborted();
@@ -168,10 +168,11 @@ function isReadBy({ readers }: WalServiceView, { localAddress }: ByteConnection)
 
 /**
  * Generates the archive. It throws before the end-of-archive marker unless all WAL is the donor's and of one history.
- * After a failure or an early end, such as a stalled connection, copies from this donor use snapshots for a while. The
- * exception is a failure after the donor's term or term history has changed, which is not the WAL service's fault.
+ * After a failure or an early end, such as a stalled connection, copies from this donor use snapshots for a while. There
+ * are two exceptions, in which the WAL service is not at fault: the donor's term or term history has changed, or the
+ * caller has cancelled the copy.
  */
-async function* archive(source: Source, options: WalCopyOptions, stopped: AbortSignal) {
+async function* archive(source: Source, options: WalCopyOptions, stopped: AbortSignal, cancelled: AbortSignal) {
   let isAtFault = true;
   try {
     yield* writeArchive(entriesOf(source, options, stopped));
@@ -180,7 +181,7 @@ async function* archive(source: Source, options: WalCopyOptions, stopped: AbortS
     isAtFault = !(await hasNewLeader(source, stopped));
     throw error;
   } finally {
-    if (isAtFault) options.services.giveUp(source.donor.host);
+    if (isAtFault && !cancelled.aborted) options.services.giveUp(source.donor.host);
   }
 }
 

@@ -189,6 +189,18 @@ describe('nothing is installed', () => {
     expect([donor.commands.length, donor.snapshotsServed()]).toEqual([2, 0]);
   });
 
+  test('when the pull is cancelled; the service is used again', async () => {
+    await using setting = await prepare('resident_14_segments', { isSilentAtEnd: true });
+    const { id, donor, recipient } = setting;
+    const cancel = new AbortController();
+    const rate = { count: () => cancel.abort(new Error('cancelled')), wait: async () => undefined };
+    await expect(recipient.pull(id, [donor.url], { signal: cancel.signal, options: { rate } })).rejects.toThrow(
+      'cancelled',
+    );
+    expect([(await setting.copied()).files.size, await setting.temp()]).toEqual([0, []]);
+    expect(recipient.map.walServices.isUsable(donor.url)).toBe(true);
+  });
+
   test('when the WAL service falls silent; the next copy is a snapshot', async () => {
     await using setting = await prepare('resident_14_segments', { isSilentAtEnd: true });
     const { id, donor, recipient } = setting;
