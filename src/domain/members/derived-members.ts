@@ -158,7 +158,7 @@ function removedMember(
   const member = listedBy.find((id) => !cluster.includes(id) && wasMember(id));
   if (member === undefined) return undefined;
   const byCompute = cluster.length === USUAL_MEMBER_COUNT ? 'start a compute, or ' : '';
-  const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If the computes' setting neon.safekeepers now names ${formatIds(cluster)}, confirm the new members: ${byCompute}set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster.`;
+  const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If the computes' setting neon.safekeepers now names ${formatIds(cluster)}, confirm the new members: ${byCompute}set spec.members to these ids. If computes still use the removed safekeeper, add it again to the SafekeeperCluster. Do so even if that safekeeper is gone for good, and then give it a successor (docs/guides/replacing.md).`;
   return { kind: 'MembersUnknown', message };
 }
 
