@@ -1,7 +1,8 @@
-import { withAllMembers } from './by-baseline.ts';
+import { findContradiction, withAllMembers } from './by-baseline.ts';
 import { acceptLog, type Baseline, withReplacedEnd } from '../history/baseline.ts';
 import { withOwedLsn } from './forgotten-commits.ts';
 import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from '../history/history.ts';
+import { unseenForkOf } from '../history/joined.ts';
 import { withAgreedShards } from '../history/shards.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
@@ -125,7 +126,8 @@ export function recall(
 }
 
 /** Updates the stored facts about the members from the latest read of the replicas. The facts about replacements are not changed here. */
-export function learnMemberFacts(before: MemberFacts, { plan, members, replicas }: Planned): MemberFacts {
+export function learnMemberFacts(before: MemberFacts, planned: Planned): MemberFacts {
+  const { plan, members, replicas } = planned;
   const idsOf = (fits: (replica: Replica) => boolean) => replicas.filter(fits).map(({ id }) => id);
   const hasGeneration = (members?.membership.generation ?? 0) > 0;
   const isWhole = members !== undefined && plan.kind === 'Settled';
@@ -148,7 +150,7 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
     isConfigured: hasGeneration || (before.isConfigured && !isWhole),
     deletedOn,
     isDeletedAtController: before.isDeletedAtController && deletedOn.length > 0,
-    hadOutdatedVoters: hadOutdatedVoters(before, members, replicas),
+    hadOutdatedVoters: hadOutdatedVoters(before, planned),
     hollow: still('Hollow', before.hollow),
     damaged: still('Damaged', before.damaged),
   };
@@ -158,14 +160,23 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
  * Whether a compute may have been elected by replicas that lack commits. Once true, the result stays true until enough intact replicas have
  * WAL again. A rescue's seeds do not count while they are empty, because that compute can still connect to them long after the rescue.
  */
-function hadOutdatedVoters(before: MemberFacts, members: Planned['members'], replicas: readonly Replica[]): boolean {
+function hadOutdatedVoters(before: MemberFacts, { members, replicas, baseline }: Planned): boolean {
   if (members === undefined) return before.hadOutdatedVoters;
   const written = replicas.filter(({ status }) => status !== undefined && hasWal(status));
   if (hasWitnessBound(members, witnessesOf(written))) return false;
   const voters = replicas.flatMap(({ id, status }) => (status === undefined ? [] : id));
-  return (
-    before.hadOutdatedVoters || (areMajority(voters, members.sets) && written.some(({ state }) => state === 'Hollow'))
-  );
+  const isAnyOutdated = written.some((each) => isOutdated(each, baseline));
+  return before.hadOutdatedVoters || (areMajority(voters, members.sets) && isAnyOutdated);
+}
+
+/**
+ * Whether the replica lacks known commits, or may have other WAL in their place. Normally such a replica is hollow. But a replica has only
+ * one state, so a damaged replica that is also outdated counts merely as damaged. It votes in elections all the same.
+ */
+function isOutdated({ state, status }: Replica, baseline: Baseline | undefined): boolean {
+  if (state !== 'Damaged' || status === undefined || baseline === undefined) return state === 'Hollow';
+  const lacksOwed = status.flushLsn < (baseline.owedLsn ?? INVALID_LSN);
+  return lacksOwed || (findContradiction(baseline, status) ?? unseenForkOf(baseline, status)) !== undefined;
 }
 
 /**

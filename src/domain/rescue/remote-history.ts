@@ -1,7 +1,7 @@
 import type { Fingerprint } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { Baseline } from '../history/baseline.ts';
-import { areShardsUnproven } from '../history/shards.ts';
+import { mayShardsDiffer } from '../history/shards.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import type { PageserverAnswer } from './pageserver.ts';
@@ -32,6 +32,7 @@ export function hasFilledSegment(
 
 interface Evidence {
   readonly baseline?: Baseline | undefined;
+  readonly hadOutdatedVoters?: boolean | undefined;
   readonly replicas: readonly Pick<Replica, 'status'>[];
   readonly pageserver: PageserverAnswer;
 }
@@ -45,11 +46,11 @@ interface Evidence {
  * - The pageserver's shards may have different histories. The WAL in remote storage can be compared only with the first shard.
  */
 export function isRemoteWalForeign(
-  { baseline, replicas, pageserver }: Evidence,
+  { baseline, hadOutdatedVoters = false, replicas, pageserver }: Evidence,
   { replacedBytes, foreignTerm }: { readonly replacedBytes: bigint; readonly foreignTerm: Term | undefined },
   position: Lsn,
 ): boolean {
-  if (pageserver.kind === 'Position' && areShardsUnproven(pageserver, baseline)) return true;
+  if (pageserver.kind === 'Position' && mayShardsDiffer(pageserver, baseline, hadOutdatedVoters)) return true;
   return replacedBytes > 0n || mayStorageDiffer(baseline) || hasFilledSegment(replicas, foreignTerm, position);
 }
 
