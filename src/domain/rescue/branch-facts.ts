@@ -110,6 +110,22 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
+ * If the timeline has switched to a history that begins before the previous baseline (`before`), all of that history's WAL may be new.
+ * Returns the LSN at which it begins in that case.
+ *
+ * Say that a compute has created the timeline again at 0/400, the pageserver's position. A crash then takes the pageserver back to 0/100,
+ * and another compute creates the timeline again there. The pageserver reads other WAL from 0/100 on. Those replicas look just like old
+ * disks with the original WAL, so the result is 0/100 for both.
+ *
+ * Undefined if the pageserver cannot have gone back: it has not restarted since `before` was read, or a rescue has made it upload its data.
+ */
+export function startOfEarlierHistory(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
+  const isUploaded = before.rescue !== undefined && before.replacedBytes === undefined;
+  if (after.replacedBytes === undefined || isUploaded || startedMs <= before.readAtMs) return undefined;
+  return after.startLsn !== INVALID_LSN && after.startLsn < before.startLsn ? after.startLsn : undefined;
+}
+
+/**
  * Checks whether the pageserver may have read another history than the stored one (`known`), without the operator noticing. If so, returns
  * the LSN at which the two diverge.
  *

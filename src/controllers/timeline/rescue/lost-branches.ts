@@ -14,6 +14,7 @@ import {
   forkOfPageserver,
   NO_RESCUE,
   replacedFrom,
+  startOfEarlierHistory,
   withCut,
   withDoubts,
   withLost,
@@ -225,6 +226,8 @@ function cutByNeon(
 ): Lsn | undefined {
   const { baseline, replicas } = planned;
   if (before === undefined || baseline === undefined || SEEDED.has(rescue?.phase)) return undefined;
+  const earlierLsn = startOfEarlierHistory(before, baseline, ingested?.startedMs);
+  if (earlierLsn !== undefined) return earlierLsn;
   const replacedLsn = replacedFrom(before, baseline);
   const { phase, lostBranches, pageserverLsn = '' } = status.rescue ?? {};
   const ingestedLsn = parseLsn(pageserverLsn);
