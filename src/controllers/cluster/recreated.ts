@@ -19,18 +19,28 @@ export interface Recreated {
  * - Its metrics show that, since the restart, it has written at least as much WAL as the replica contains. So none of the replica's WAL is
  *   left from before the restart.
  *
+ * A rescue's new replica (a seed) looks the same once a compute has written to it. So a timeline that is or was being rescued is left out
+ * if the safekeeper has started in a new pod with `restore`, which creates the seeds.
+ *
  * Throws only if the signal is aborted.
  */
 export async function findRecreated(
-  { inventory, safekeepers, timelines: table }: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines'>,
+  cluster: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines' | 'podOf'>,
   before: Inventory,
   signal: AbortSignal,
 ): Promise<Recreated[]> {
+  const { inventory, safekeepers, timelines: table } = cluster;
   const found: Recreated[] = [];
   for (const { id, process } of inventory.views.values()) {
     const [earlier, client] = [before.views.get(id), safekeepers.get(id)?.client];
     if (client === undefined || process === undefined || (earlier?.process ?? process) === process) continue;
-    const had = (name: string) => table.get(name)?.memberFacts.holders.includes(id) === true;
+    const { hasRestore = false, restarts = 0 } = cluster.podOf(id) ?? {};
+    const had = (name: string) => {
+      const record = table.get(name);
+      const hasRescue = (record?.verdict?.rescue ?? record?.positions.baseline?.rescue) !== undefined;
+      const mayBeSeed = hasRescue && hasRestore && restarts === 0;
+      return record?.memberFacts.holders.includes(id) === true && !mayBeSeed;
+    };
     const timelines = await writtenFromStart(client, had, signal).catch(() => []);
     signal.throwIfAborted();
     if (timelines.length > 0) found.push({ id, timelines });

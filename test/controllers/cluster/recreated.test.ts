@@ -20,7 +20,7 @@ const METRICS = [
   metric('written_wal_bytes_total', NEW, 4_000),
 ].join('');
 
-function find(processBefore: number, processNow: number) {
+function find(processBefore: number, processNow: number, record = {}, pod = {}) {
   const client = {
     // In pieces that end within lines.
     listWrittenWal: () => readWrittenWal(Readable.from(METRICS.match(/[^]{1,50}/g)!.map((each) => Buffer.from(each)))),
@@ -34,14 +34,38 @@ function find(processBefore: number, processNow: number) {
     ],
   };
   const scan = (process: number) => ({ views: new Map([[3n, { id: 3n, process }]]) });
-  const timelines = { get: (name: string) => ({ memberFacts: { holders: name.endsWith(NEW) ? [] : [3n] } }) };
-  const cluster = { inventory: scan(processNow), safekeepers: new Map([[3n, { client }]]), timelines };
+  const timelines = {
+    get: (name: string) => ({ memberFacts: { holders: name.endsWith(NEW) ? [] : [3n] }, positions: {}, ...record }),
+  };
+  const cluster = {
+    inventory: scan(processNow),
+    safekeepers: new Map([[3n, { client }]]),
+    timelines,
+    podOf: () => pod,
+  };
   return findRecreated(cluster, scan(processBefore), AbortSignal.any([]));
 }
 
 test('a replica whose whole WAL a new process has written was created again, if the old process had it', async () => {
   expect(await find(1, 2)).toEqual([{ id: 3n, timelines: [`${TENANT}/${REFILLED}`] }]);
   expect(await find(2, 2)).toEqual([]);
+});
+
+const RESCUED = { positions: { baseline: { rescue: 'a1' } } };
+
+test.each([
+  [
+    'a rescue is under way, and the pod with restore is new',
+    { verdict: { rescue: 'Resuming' } },
+    { hasRestore: true },
+    0,
+  ],
+  ['a rescue has ended, and the pod with restore is new', RESCUED, { hasRestore: true }, 0],
+  ['only the container has restarted', RESCUED, { hasRestore: true, restarts: 1 }, 1],
+  ['the pod has no restore', RESCUED, {}, 1],
+  ['there was no rescue', {}, { hasRestore: true }, 1],
+])('whether such a replica is reported, or may be a seed, if %s', async (_, record, pod, count) => {
+  expect(await find(1, 2, record, pod)).toHaveLength(count);
 });
 
 test('a restart is searched once, also if the reconcile that has noticed it fails to write the status', async () => {
