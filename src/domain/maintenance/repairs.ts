@@ -2,7 +2,7 @@ import type { Reason } from '../conditions/reasons.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import { areMajority } from '../membership.ts';
 import type { Seed } from '../rescue/seed.ts';
-import { findRestartGroup } from './restart-together.ts';
+import { findRestartGroup, restartsBeforeGroup } from './restart-together.ts';
 import { dependsOn, type JudgedTimeline, quorumOf, soundMembers, type TimelineVerdict } from './timeline-verdict.ts';
 
 /** A repair that may lose commits, and that a person has allowed. */
@@ -65,9 +65,11 @@ export function findRepairs(
       !isBeingCopied(record) &&
       !hasNeededSeed(record, id) &&
       (!isUndecidedSurvivor(record, id) || maySurvivorStop(record, id, isUp, bringsQuorum(id))));
-  const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
+  const mayStop = (id: SafekeeperId) => records.every((each) => mayDoWithout(each, id));
+  const deadlocked = spare.length === 0 ? [...wanted].filter(mayStop) : [];
+  const first = restartsBeforeGroup(records, allowed).filter(mayStop);
   return new Map(
-    [...spare, ...deadlocked].map((id) => {
+    (first.length > 0 ? first : [...spare, ...deadlocked]).map((id) => {
       const own = allowed.filter(({ verdict }) => verdict?.repair === id);
       // Several timelines may need this restart, but only one status reason is reported as its cause. Prefer any other reason to
       // `ReplicaStuck`, because `restore` may find nothing to replace in a stuck replica.

@@ -14,6 +14,26 @@ export function findRestartGroup(records: readonly JudgedTimeline[]): Safekeeper
 }
 
 /**
+ * The safekeepers that have to be restarted before a group is, so that the group's one restart serves all rescues. `waiting` are the
+ * timelines that ask for a restart.
+ *
+ * Say that timeline A needs seeds on safekeepers 2 and 3, and timeline B first needs one on safekeeper 1. If 2 and 3 were restarted now, A
+ * could commit again, and B would then need three more restarts, one after another. So safekeeper 1 comes first. A stalled rescue holds
+ * up no other.
+ */
+export function restartsBeforeGroup(
+  records: readonly JudgedTimeline[],
+  waiting: readonly JudgedTimeline[],
+): SafekeeperId[] {
+  const ids = waiting.flatMap(({ verdict }) => {
+    const isStalled = verdict?.conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
+    return verdict?.seed === undefined || isStalled === true ? [] : (verdict.repair ?? []);
+  });
+  const group = ids.length === 0 ? [] : findRestartGroup(records);
+  return group.length === 0 ? [] : sortedIds(ids).filter((id) => !group.includes(id));
+}
+
+/**
  * Whether stopping all safekeepers of `group` at once is known to be harmless for this timeline. It is if the timeline has only sealed
  * replicas on them, and its unsealed members are too few to commit anyway.
  *

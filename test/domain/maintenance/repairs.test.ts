@@ -52,3 +52,20 @@ test('a damaged last replica does not keep its safekeeper from replacing the sea
   ];
   expect([...findRepairs(records, () => true).keys()]).toEqual([3]);
 });
+
+test('a rescue that replaces its relay goes before a restart together, which then serves that rescue too', () => {
+  const lost = { type: 'QuorumIntact', status: 'False', reason: 'QuorumLost' } as const;
+  const rescue = { rescue: 'Running', allowsRestart: true, seed: {}, witnesses: [], sealed: ids(2, 3), having: ids(1) };
+  const seeding = { ...rescue, conditions: [lost], repair: safekeeperId(2), seedsOn: ids(2, 3) };
+  const relayed = { ...rescue, conditions: [lost], repair: safekeeperId(1) };
+  const restarted = (...verdicts) => [
+    ...findRepairs(
+      verdicts.map((each) => judged('any', each)),
+      () => true,
+    ).keys(),
+  ];
+  expect(restarted(seeding, relayed)).toEqual([1]);
+  expect(restarted(seeding, seeding)).toEqual([2]);
+  expect(restarted(seeding, { ...relayed, conditions: [lost, { type: 'Stalled', status: 'True' }] })).toContain(2);
+  expect(restarted({ ...seeding, seedsOn: undefined }, relayed)).toContain(2);
+});

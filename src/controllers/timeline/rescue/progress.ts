@@ -269,7 +269,7 @@ function stageOf(step: RescueStep, rescue: Rescue): NonNullable<Rescuing['stage'
  */
 function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
   const isHeld = step.kind === 'Restart' || (step.kind === 'Wait' && step.on === 'Ancestor');
-  return !isHeld && ['Uploading', 'Feeding', 'Probing', 'Finalizing', 'Seeding'].includes(phase);
+  return !isHeld && ['Uploading', 'Feeding', 'Probing', 'Replaying', 'Finalizing', 'Seeding'].includes(phase);
 }
 
 function describeProblem(
