@@ -25,19 +25,6 @@ export function areShardsUnproven({ lowestLsn, highestLsn }: Ingested, baseline:
 }
 
 /**
- * Whether shards that are at different positions may have read different histories. That is possible if the operator has never seen the
- * shards agree, or if outdated replicas could have elected a compute since then (`hadOutdatedVoters`). Only some shards may have read
- * that compute's WAL.
- */
-export function mayShardsDiffer(
-  ingested: Ingested,
-  baseline: Baseline | undefined,
-  hadOutdatedVoters: boolean,
-): boolean {
-  return areShardsUnproven(ingested, baseline) || (hadOutdatedVoters && ingested.lowestLsn < ingested.highestLsn);
-}
-
-/**
  * Advances `shardsAgreeLsn` to the LSN that all shards have uploaded. The field says how far all shards are known to have the same WAL.
  *
  * It must not advance while the uploads may be from another history than the baseline's. Two rules ensure that:

@@ -1,9 +1,12 @@
 import type { Fingerprint } from '../fingerprint.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn, SEGMENT_BYTES } from '../lsn.ts';
 import type { Baseline } from '../history/baseline.ts';
-import { mayShardsDiffer } from '../history/shards.ts';
+import { hasWal } from '../history/history.ts';
+import { areShardsUnproven } from '../history/shards.ts';
+import type { Members } from '../members/members.ts';
+import { witnessBound } from '../membership.ts';
 import type { Replica } from '../replicas/replica-state.ts';
-import type { Term } from '../term.ts';
+import { INITIAL_TERM, type Term } from '../term.ts';
 import type { PageserverAnswer } from './pageserver.ts';
 
 // Decides whether remote storage may have WAL of a history that was replaced or given up ("A rescue" in docs/internals/rescue.md).
@@ -33,6 +36,7 @@ export function hasFilledSegment(
 interface Evidence {
   readonly baseline?: Baseline | undefined;
   readonly hadOutdatedVoters?: boolean | undefined;
+  readonly members: Members;
   readonly replicas: readonly Pick<Replica, 'status'>[];
   readonly pageserver: PageserverAnswer;
 }
@@ -46,12 +50,30 @@ interface Evidence {
  * - The pageserver's shards may have different histories. The WAL in remote storage can be compared only with the first shard.
  */
 export function isRemoteWalForeign(
-  { baseline, hadOutdatedVoters = false, replicas, pageserver }: Evidence,
+  evidence: Evidence,
   { replacedBytes, foreignTerm }: { readonly replacedBytes: bigint; readonly foreignTerm: Term | undefined },
   position: Lsn,
 ): boolean {
-  if (pageserver.kind === 'Position' && mayShardsDiffer(pageserver, baseline, hadOutdatedVoters)) return true;
+  const { baseline, replicas } = evidence;
+  if (mayShardsDiffer(evidence, foreignTerm, position)) return true;
   return replacedBytes > 0n || mayStorageDiffer(baseline) || hasFilledSegment(replicas, foreignTerm, position);
+}
+
+/**
+ * Whether the shards may have read different histories, and will still be at different LSNs when the slowest has reached `position`. They
+ * may have different histories if the operator has never seen them agree, or if a compute may have started on outdated replicas since.
+ *
+ * A shard reads only committed WAL, which was on a majority. So as long as enough replicas still have their WAL, one of them would show
+ * such a compute: by a new term, or by other WAL in a repeated term (`foreignTerm`).
+ */
+function mayShardsDiffer(evidence: Evidence, foreignTerm: Term | undefined, position: Lsn): boolean {
+  const { baseline, hadOutdatedVoters = false, members, replicas, pageserver } = evidence;
+  if (pageserver.kind !== 'Position') return false;
+  if (areShardsUnproven(pageserver, baseline)) return true;
+  const left = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
+  const hasNewTerm = left.some(({ lastLogTerm }) => lastLogTerm > (baseline?.term ?? INITIAL_TERM));
+  const mayHaveElected = hasNewTerm || foreignTerm !== undefined || left.length < witnessBound(members.all.length);
+  return hadOutdatedVoters && mayHaveElected && position < pageserver.highestLsn;
 }
 
 /**

@@ -19,12 +19,19 @@ test.each([
   expect(learnMemberFacts(NO_MEMBER_FACTS, planned).hadOutdatedVoters).toBe(expected);
 });
 
+const OUTDATED = written(900, [3, 1]);
+const ELECTED = written(950, [3, 1], [4, 900]);
+
 test.each([
-  ['differ, after outdated replicas could vote', 1_200n, true, true],
-  ['differ, and no outdated replica could vote', 1_200n, false, false],
-  ['are equal, after outdated replicas could vote', 1_000n, true, false],
-])("a rescue's use of remote storage if the shards' positions %s", (_, highestLsn, hadOutdatedVoters, isSkipped) => {
-  const { input, plan } = situation(ALL_LOST, {
+  ['the outdated replicas are lost', ALL_LOST, 1_200n, true, true],
+  ['two of the outdated replicas are lost', { ...ALL_LOST, 1: OUTDATED }, 1_200n, true, true],
+  ['the outdated replicas show an election', { 1: ELECTED, 2: ELECTED, 3: LOST }, 1_200n, true, true],
+  ['the outdated replicas show no election', { 1: OUTDATED, 2: OUTDATED, 3: LOST }, 1_200n, true, false],
+  ['a replica brings the shards to one position', { ...ALL_LOST, 1: written(1_200, [3, 1]) }, 1_200n, true, false],
+  ['no outdated replica could vote', ALL_LOST, 1_200n, false, false],
+  ['the shards are at one position', ALL_LOST, 1_000n, true, false],
+])('whether the shards may read remote storage if %s', (_, answers, highestLsn, hadOutdatedVoters, isSkipped) => {
+  const { input, plan } = situation(answers, {
     baseline: baselineOf(written(1_500, [3, 1]), { shardsAgreeLsn: 500n }),
     pageserver: position(1_000n, { highestLsn, isSharded: true }),
     hadOutdatedVoters,
