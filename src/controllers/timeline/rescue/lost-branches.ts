@@ -157,6 +157,7 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
   return (
     cutBeforeBaseline(acted, before) ??
     cutByPerson(observed, acted, before) ??
+    cutByEarlierHistory(observed, acted, before) ??
     cutByNeon(observed, acted, before) ??
     possibleCut(observed, acted, before)
   );
@@ -215,6 +216,16 @@ function cutByPerson(
   return isOther || entry.pageserverLsn === undefined ? soundEnd(before, survivor) : undefined;
 }
 
+/** If the timeline has switched to a history that begins earlier, and all of whose WAL may be new, returns the LSN at which it begins. */
+function cutByEarlierHistory(
+  { rescue, ingested }: Observed,
+  { planned }: Acted,
+  before: Baseline | undefined,
+): Lsn | undefined {
+  if (before === undefined || planned.baseline === undefined || SEEDED.has(rescue?.phase)) return undefined;
+  return startOfEarlierHistory(before, planned.baseline, ingested?.startedMs);
+}
+
 /**
  * If a compute has overwritten some of the timeline's WAL, returns the LSN at which the overwritten WAL begins. WAL that a person has given
  * up is handled by `cutByPerson` instead.
@@ -226,8 +237,6 @@ function cutByNeon(
 ): Lsn | undefined {
   const { baseline, replicas } = planned;
   if (before === undefined || baseline === undefined || SEEDED.has(rescue?.phase)) return undefined;
-  const earlierLsn = startOfEarlierHistory(before, baseline, ingested?.startedMs);
-  if (earlierLsn !== undefined) return earlierLsn;
   const replacedLsn = replacedFrom(before, baseline);
   const { phase, lostBranches, pageserverLsn = '' } = status.rescue ?? {};
   const ingestedLsn = parseLsn(pageserverLsn);
