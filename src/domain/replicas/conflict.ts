@@ -245,7 +245,9 @@ export function followConflict(
  * - Keep the history that has the pageserver's last commit.
  * - Keep the history that ends at the pageserver's position, because a pageserver reads all WAL that it can get.
  * If neither rule decides, the pageserver may have either history. No replica is trusted then, and the timeline goes on
- * from the pageserver's data. Nothing is chosen if the pageserver has joined two histories, because neither can go on.
+ * from the pageserver's data. The same holds if one shard of the pageserver seems to have the history that the rules reject.
+ *
+ * Nothing is chosen if the pageserver has joined two histories, because neither can go on.
  */
 export function proposeHistory(
   known: Baseline | undefined,
@@ -262,7 +264,8 @@ export function proposeHistory(
       ? endLsn === highestLsn
       : log.commitLsn <= highestLsn && highestLsn <= log.flushLsn && !differsFromPageserver(log);
   const [side, other] = proven.length > 0 ? proven : sides.filter(standsAtEnd);
-  if (side?.log !== undefined && other === undefined) return { ...keep(known, side.log, sides), decidedLsn: forkLsn };
+  const isDisputed = other !== undefined || sides.some((each) => each !== side && hasOneShardAtEnd(each, pageserver));
+  if (side?.log !== undefined && !isDisputed) return { ...keep(known, side.log, sides), decidedLsn: forkLsn };
   const lengths = sides.map(({ endLsn }) => endLsn - forkLsn);
   const endLsn = maxLsn(highestLsn, lsn(forkLsn + 1n));
   const unkept = lengths.reduce((sum, length) => sum + length) - (endLsn - forkLsn);
@@ -277,6 +280,14 @@ export function proposeHistory(
   const term = termAbove(known.term, 1n);
   const terms = [{ term, lsn: forkLsn }];
   return { ...known, endLsn, term, terms, replacedBytes, conflict: undefined, decidedLsn: forkLsn };
+}
+
+/**
+ * Whether the shards are at different positions, and one of them has stopped exactly where this history ends. That shard has probably read
+ * this history. The pageserver's last commit cannot disprove that, because only the tenant's first shard reports its commits.
+ */
+function hasOneShardAtEnd({ endLsn }: Side, { lowestLsn, highestLsn }: Ingested): boolean {
+  return lowestLsn < highestLsn && (endLsn === lowestLsn || endLsn === highestLsn);
 }
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findConflict, proposeHistory } from '../../../src/domain/replicas/conflict.ts';
+import { findConflict, proposeHistory, unprovenForkOf } from '../../../src/domain/replicas/conflict.ts';
 import { position, baselineOf, written } from '../../support/domain/rescues.ts';
 
 const logOf = (answer) => answer.status;
@@ -42,3 +42,19 @@ test.each([
   expect(conflict?.conflict).toContainEqual({ term: 1n, lsn: 2_000n });
   expect(conflictWith(written(500, [term, 500]))).toBeUndefined();
 });
+
+test.each([
+  ['both shards are past the end of the other history', 1_500n, 1_800n, true],
+  ['the furthest shard is at the end of the other history', 800n, 900n, false],
+  ['the slowest shard is at the end of the other history', 900n, 1_500n, false],
+])(
+  "the first shard's commit chooses a history for all shards only if none disputes it: %s",
+  (_name, lowestLsn, highestLsn, isKept) => {
+    const [old, next] = [written(900, [1, 100]), written(2_000, [1, 100], [2, 500])];
+    const conflict = findConflict(baselineOf(next), [old, next].map(logOf), true, { wallTimeMs: 0 });
+    const proven = { ...logOf(next), sharedCommit: { continuity: 'Yes', askedLsn: lowestLsn, lsn: 700n } };
+    const chosen = proposeHistory(conflict, [proven], { lowestLsn, highestLsn });
+    expect(chosen).toMatchObject({ decidedLsn: 500n });
+    expect(unprovenForkOf(chosen)).toBe(isKept ? undefined : 500n);
+  },
+);
