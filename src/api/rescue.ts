@@ -69,6 +69,8 @@ const REFUSALS = [
   'BranchPointLost',
 ] as const satisfies readonly RescueRefusal[];
 
+const ABANDONED_MAX = 2;
+
 const ids = () => atomicList(safekeeperId(), bounds.memberCountMax);
 const lsn = () => patterned(LSN_FORM);
 const decimal = () => patterned(DECIMAL_FORM);
@@ -104,6 +106,12 @@ export const rescueSchema = z
         'Abandoned: the rescue was cancelled, or the WAL that is left turned out to be more, or less, than planned. ' +
         'Retired: the timeline was given up.',
     ),
+    abandonedCount: count()
+      .describe(
+        'How many rescues were abandoned since the timeline lost its quorum, not counting cancelled ones. From 2 on, the ' +
+          'status offers a new branch as a last resort. Absent if 0.',
+      )
+      .optional(),
     startedAt: timestamp().describe('When the rescue began.').optional(),
     since: timestamp().describe('When the phase began.').optional(),
     survivor: safekeeperId()
@@ -421,6 +429,14 @@ function optionalLsn(value: Lsn | undefined): string | undefined {
  */
 export function isDecidable(entry: RescueEntry | undefined): boolean {
   return entry?.decision !== undefined && entry.absent.length + entry.deletes.length === 0;
+}
+
+/**
+ * Whether so many rescues were abandoned that a person may give up the timeline instead of agreeing to this plan. One abandoned rescue is
+ * normal if something else fails meanwhile. A refused plan does not count, because it has its own advice.
+ */
+export function keepsBeingAbandoned(entry: RescueEntry | undefined): boolean {
+  return entry?.phase === 'Planned' && entry.decision !== undefined && (entry.abandonedCount ?? 0) >= ABANDONED_MAX;
 }
 
 /**

@@ -54,6 +54,11 @@ export class Hour {
     });
   }
 
+  /** The referee has reported this, and the script means it so. */
+  expectFinding(kind: string): void {
+    expect(this.referee.findings.failures.delete(kind), `the referee has not found "${kind}"`).toBe(true);
+  }
+
   async restartComputes(seconds: number): Promise<void> {
     // A compute for each tenant would make a script slow.
     const { hasOwnTenants, busy } = this.world.setup;

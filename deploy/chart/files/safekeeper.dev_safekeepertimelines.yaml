@@ -1095,6 +1095,13 @@ spec:
                   description: "The rescue of a timeline that has lost its quorum: at first the plan, then the progress, and finally the
                     result."
                   properties:
+                    abandonedCount:
+                      description: How many rescues were abandoned since the timeline lost its quorum, not counting cancelled ones. From 2 on,
+                        the status offers a new branch as a last resort. Absent if 0.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
                     absent:
                       description: Members that are unreachable or cannot load their replica, and so may have more WAL. Starting the rescue
                         gives that WAL up.

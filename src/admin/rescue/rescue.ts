@@ -3,6 +3,7 @@ import { annotations, TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { countOf } from '../../base/text.ts';
+import { keepsBeingAbandoned } from '../../api/rescue.ts';
 import { rescueOf } from '../../api/stored-rescue.ts';
 import { mayRetire } from '../../domain/rescue/rescue-step.ts';
 import { isOverlong, isUnderWay, mayCancel } from '../../domain/rescue/rescue.ts';
@@ -104,7 +105,8 @@ function caseToEnd(
 ): Case | undefined {
   const { phase = 'Planned', refusal } = timeline.status?.rescue ?? {};
   const begun = rescueOf(timeline.status?.rescue);
-  const isLastResort = begun !== undefined && isOverlong({ wallTimeMs }, begun);
+  const isLastResort =
+    begun === undefined ? keepsBeingAbandoned(timeline.status?.rescue) : isOverlong({ wallTimeMs }, begun);
   if (order === 'Retire') return isLastResort || mayRetire(refusal) ? { timeline, result: 'Ready' } : undefined;
   if (phase === 'Planned' || !isUnderWay({ phase })) {
     const mayBegin = hasOpenDecision(timeline) || automatic.has(timeline.spec.clusterRef.name);

@@ -49,7 +49,10 @@ export function rescueCommand(program: string): Command {
     .addOption(
       new Option('--cancel', 'cancel rescues that have not reached their point of no return').conflicts('retire'),
     )
-    .option('--retire', 'give up timelines whose rescue is refused for good, or has lasted 15 minutes')
+    .option(
+      '--retire',
+      'give up timelines whose rescue is refused for good, has lasted 15 minutes, or was abandoned twice',
+    )
     .option('--dry-run', 'only print the plan')
     .option('-y, --yes', 'do not ask; the plan is still printed')
     .addOption(new Option('-o, --output <format>', 'print the plan or the result for scripts').choices(['json']))

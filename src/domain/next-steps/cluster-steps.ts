@@ -66,6 +66,8 @@ interface Causes {
     readonly deletesOutdated: boolean;
     readonly isDiskExpected: boolean;
   };
+  /** The timeline's rescues keep being abandoned, so its status offers a last resort. */
+  RescueRepeats: Pick<Quote, 'alternative'>;
   RescueBlocked: Quote;
   /** Some rescues are blocked. The cluster's message only points to the command `status`, instead of repeating each timeline's advice. */
   RescuesBlocked: object;
@@ -230,6 +232,7 @@ const ROWS: { readonly [Kind in CauseKind]: Row<Kind> } = {
             action: { kind: 'RescueWithout', gone, deletesOutdated },
           },
         ],
+  RescueRepeats: ({ alternative }) => (alternative === undefined ? [] : [alternative]),
   RescueBlocked: quote,
   RescuesBlocked: () => [
     { text: 'Some rescues are blocked, and', action: { kind: 'Status' }, rest: ' says what blocks them' },

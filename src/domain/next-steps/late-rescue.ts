@@ -5,7 +5,7 @@ import { adviseNewBranch, type NewBranch } from './new-branch.ts';
 import { type Deadlock, type Refusal, restartAll } from './restart.ts';
 import type { Alternative } from './way.ts';
 
-// What a person should do about a rescue that waits for too long.
+// What a person should do about a rescue that waits for too long, or keeps being abandoned.
 
 export interface LateRescue {
   /** A sentence about what the rescue waits for, without the full stop. */
@@ -23,11 +23,12 @@ export interface LateRescue {
 
 /**
  * The last resort if a rescue fails: a new branch from the pageserver's data. `PageserverNotNamed` means that a person first has to set
- * `spec.pageservers`.
+ * `spec.pageservers`. `isRepeated` means that the timeline's rescues keep being abandoned, as opposed to one rescue that does not end.
  */
-export type LastResort =
+export type LastResort = { readonly isRepeated?: boolean } & (
   | (NewBranch & { readonly kind: 'Branch'; readonly lsn: Lsn })
-  | { readonly kind: 'PageserverNotNamed'; readonly hasController: boolean };
+  | { readonly kind: 'PageserverNotNamed'; readonly hasController: boolean }
+);
 
 export const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
 
@@ -58,7 +59,10 @@ function describeLost(resort: LastResort): string {
 
 export function giveUpRescue(resort: LastResort): Alternative {
   const terms = {
-    onlyIf: 'the recommended step has not helped, and the rescue makes no progress',
+    onlyIf:
+      resort.isRepeated === true
+        ? 'the rescue is abandoned again and again, although nothing else fails'
+        : 'the recommended step has not helped, and the rescue makes no progress',
     price: `commits ${describeLost(resort)} are left out, and computes need another timeline id`,
   };
   if (resort.kind === 'Branch') return { ...terms, text: adviseNewBranch(resort), action: resort.branch };

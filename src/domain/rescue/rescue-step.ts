@@ -196,12 +196,19 @@ function reopenBeforeEnd(input: RescueInput, rescue: Rescue, step: RescueStep | 
 function retireIfGivenUp(input: RescueInput, rescue: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const lacksRecord = step?.kind === 'AppendRecord' || step?.kind === 'ListenForCompute';
   const refusal = step?.kind === 'Refuse' ? step.refusal : lacksRecord ? 'NoPreviousRecord' : undefined;
+  const isLastResort = isOverlong(input, rescue) && takesLastResort(input, rescue);
+  return isLastResort || isGivenUp(input, rescue.id, refusal, rescue) ? giveUp(input, rescue, refusal) : undefined;
+}
+
+/** Whether a person has asked to retire the timeline, or has created the branch that the status advises in its place. */
+export function takesLastResort(input: RescueInput, rescue: Rescue): boolean {
   const { decision } = input;
-  const isOrdered = (decision?.order === 'Retire' && decision.id === rescue.id) || hasAdvisedBranch(input, rescue);
-  const isLastResort = isOrdered && isOverlong(input, rescue);
-  return isLastResort || isGivenUp(input, rescue.id, refusal, rescue)
-    ? retire(input, withoutRegainedBranches(input, rescue), refusal)
-    : undefined;
+  return (decision?.order === 'Retire' && decision.id === rescue.id) || hasAdvisedBranch(input, rescue);
+}
+
+/** The step that ends the rescue by retiring the timeline. */
+export function giveUp(input: RescueInput, rescue: Rescue, refusal?: RescueRefusal) {
+  return retire(input, withoutRegainedBranches(input, rescue), refusal);
 }
 
 /** Removes a branch from the rescue's `lostBranches` if the rescue has meanwhile recovered the WAL up to the branch point. */

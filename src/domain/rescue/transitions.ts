@@ -133,11 +133,11 @@ export function abandon(clock: Clock, rescue: Rescue): RescueStep {
   return end(clock, rescue, { phase: 'Abandoned' });
 }
 
-export function retire(clock: Clock, rescue: Rescue, refusal: RescueRefusal | undefined): RescueStep {
+export function retire(clock: Clock, rescue: Rescue, refusal: RescueRefusal | undefined) {
   return end(clock, rescue, { phase: 'Retired', refusal });
 }
 
-function end({ wallTimeMs }: Clock, rescue: Rescue, ended: Ended): RescueStep {
+function end({ wallTimeMs }: Clock, rescue: Rescue, ended: Ended) {
   assert(isUnderWay(rescue), `a rescue does not go from ${rescue.phase} to ${ended.phase}`);
   const next = { ...ended, sinceMs: wallTimeMs };
   return rescue.way === 'Survivor'

@@ -33,9 +33,9 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
   const advised = isCluster || isPlanned ? {} : advisedCommand(object, context);
   return [
     ...(advised.command === undefined ? [] : [advised]),
-    ...(isCluster ? [] : alternativeNotes(object, context)),
+    ...(isCluster || isPlanned ? [] : alternativeNotes(object, context)),
     ...(isCluster ? [] : rescueNotes(object.status?.rescue, context.nowMs)),
-    ...(isPlanned ? nextStepOfPlan(object, context) : []),
+    ...(isPlanned ? [...nextStepOfPlan(object, context), ...alternativeNotes(object, context)] : []),
     ...(proposal === undefined ? [] : proposal.forced ? forced : [note({ kind: 'Approve' })]),
     ...(isPausedItself(object, context.nowMs)
       ? [note({ kind: 'Resume', of: isCluster ? 'Cluster' : 'Timeline' })]

@@ -1,3 +1,4 @@
+import { keepsBeingAbandoned } from '../../api/rescue.ts';
 import { hasTwoHistories } from '../../domain/history/baseline.ts';
 import { labels } from '../../api/names.ts';
 import { nodeOutagesOf } from '../../api/outage-messages.ts';
@@ -94,7 +95,9 @@ function isBeingRescued({ example, reason }: TimelineGroup): boolean {
  * quoted from the timeline's own advice instead of from `status.rescue`.
  */
 function obstaclesOf(group: TimelineGroup, context: ViewContext): Found[] {
-  const { phase, problem, absent = [] } = group.example.status?.rescue ?? {};
+  const entry = group.example.status?.rescue;
+  if (keepsBeingAbandoned(entry)) return [{ kind: 'RescueRepeats', ...aboutGroup(group, context) }];
+  const { phase, problem, absent = [] } = entry ?? {};
   const lacksMember = [...group.replicas].some(([id, { state }]) => state === 'Unreachable' && !absent.includes(id));
   const kind =
     phase === 'Planned' ? 'RescueRefused' : isBeingRescued(group) && !lacksMember ? 'RescueStalled' : 'RescueBlocked';

@@ -42,6 +42,7 @@ const CAUSES: Cause[] = [
   { kind: 'TwoHistories', isRescuable: false },
   consent(true),
   consent(false),
+  { kind: 'RescueRepeats', alternative: { onlyIf: 'it repeats', price: 'commits', text: 'Branch' } },
   { kind: 'RestoreWaits', ids: [3], pod: 'sk-3' },
   { kind: 'ApprovalNeeded', who: 'a', selector: undefined },
   { kind: 'TimelinePaused', who: 'a', count: 1 },

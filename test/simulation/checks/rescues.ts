@@ -332,13 +332,12 @@ export class RescueChecks {
   }
 }
 
-/** Whether the rescue had lasted for 15 minutes, or its plan has said that it skips the remote WAL that a shard lacks. */
+/** Whether the rescue had lasted for 15 minutes or was abandoned twice, or its plan has said that it skips the remote WAL that a shard lacks. */
 function isLastResort(world: World, timeline: Timeline): boolean {
   const entry = rescueOf(world, timeline);
   const { memory } = world.pageserver!.of(timeline);
   const isAhead = (id: number) => (world.neon.safekeeper(id).replica(timeline)?.commit ?? 0) > memory;
   if (entry?.refusal === 'ShardsDiffer') return entry.skipsRemoteWal === true && !timeline.members.some(isAhead);
-  return (
-    entry?.refusal === undefined && Date.parse(entry?.since ?? '') - Date.parse(entry?.startedAt ?? '') >= 15 * 60_000
-  );
+  const lastedMs = Date.parse(entry?.since ?? '') - Date.parse(entry?.startedAt ?? '');
+  return entry?.refusal === undefined && (lastedMs >= 15 * 60_000 || (entry?.abandonedCount ?? 0) >= 2);
 }

@@ -1,37 +1,62 @@
+import { keepsBeingAbandoned } from '../../../api/rescue.ts';
 import type { Action } from '../../../domain/advice.ts';
 import { formatLsn, type Lsn } from '../../../domain/lsn.ts';
 import { quorumOf, type TimelineVerdict } from '../../../domain/maintenance/timeline-verdict.ts';
 import { type LastResort, UNKNOWN_PAGESERVER } from '../../../domain/next-steps/late-rescue.ts';
 import type { NewBranch } from '../../../domain/next-steps/new-branch.ts';
-import { mayRetire } from '../../../domain/rescue/rescue-step.ts';
+import { giveUp, mayRetire, takesLastResort } from '../../../domain/rescue/rescue-step.ts';
 import { branchPointOf, doubtAboutShards, newBranchIdOf } from '../../../domain/rescue/branch-point.ts';
 import { isOverlong } from '../../../domain/rescue/rescue.ts';
-import type { Judged, ReconcileContext } from '../steps.ts';
+import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
+import { beginRescue } from '../../../domain/rescue/transitions.ts';
+import type { Judged, Observed, ReconcileContext } from '../steps.ts';
+import type { Shown } from './progress.ts';
 
 // The last resort for a timeline that cannot be rescued: a new branch from the data that the pageserver has.
 
 /**
- * Returns the advice to give up the timeline and continue in a new branch. That advice is given only for a rescue that is stalled and has
- * already lasted too long. Otherwise the result is undefined.
+ * Returns the advice to give up the timeline and continue in a new branch. That advice is given only if the timeline's rescues keep being
+ * abandoned, or if its rescue is stalled and has already lasted too long. Otherwise the result is undefined.
  */
-export function findLastResort(context: ReconcileContext, { verdict, rescuing }: Judged): LastResort | undefined {
-  const { cluster, timeline, rescue, paused, clock } = context;
-  if (rescue === undefined || paused !== undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue))
-    return undefined;
+export function findLastResort(context: ReconcileContext, judged: Judged): LastResort | undefined {
+  const { cluster, timeline, rescue, paused } = context;
+  const isRepeated = keepsBeingAbandoned(judged.rescuing?.entry);
+  if (paused !== undefined || !(isRepeated || isStuck(context, judged))) return undefined;
+  if (cluster.pageservers === undefined)
+    return { kind: 'PageserverNotNamed', isRepeated, hasController: cluster.spec.storageController !== undefined };
+  const answer = cluster.pageservers.positions.read(timeline)?.answer;
+  if (answer?.kind !== 'Position') return undefined;
+  const facts = [answer, storedFacts(context), rescue] as const;
+  return { kind: 'Branch', isRepeated, lsn: branchPointOf(...facts), ...newBranchAt(context, ...facts) };
+}
+
+/**
+ * Retires a timeline whose rescues keep being abandoned, once a person has taken the last resort. The result is undefined until then.
+ *
+ * The plan's own baseline is not used, because the plan may have chosen one of two histories, and nobody has agreed to that choice.
+ */
+export function giveUpPlan(observed: Observed, planned: RescueInput, plan: RescuePlan): Shown | undefined {
+  if (plan.refusal !== undefined || !keepsBeingAbandoned(observed.status.rescue)) return undefined;
+  const input = { ...planned, ...storedFacts(observed) };
+  const rescue = beginRescue(input, plan);
+  const step = takesLastResort(input, rescue) ? giveUp(input, rescue) : undefined;
+  return step === undefined ? undefined : { step, rescue: step.rescue };
+}
+
+function storedFacts({ record: { positions, memberFacts } }: ReconcileContext) {
+  return { baseline: positions.baseline, hadOutdatedVoters: memberFacts.hadOutdatedVoters };
+}
+
+/** Whether the rescue that is under way has lasted too long, makes no progress, and offers no other way out. */
+function isStuck({ rescue, clock }: ReconcileContext, { verdict, rescuing }: Judged): boolean {
+  if (rescue === undefined || !isOverlong({ wallTimeMs: clock.wallTimeMs() }, rescue)) return false;
   // Do not advise a new branch in two cases:
   // - The rescue has refused to go on, and `status.rescue.command` already shows how to create the branch.
   // - A majority of the replicas is intact again, so the timeline needs no new branch.
   const { refusal, command } = rescuing?.entry ?? {};
   const isAdvised = mayRetire(refusal) && (refusal !== 'NoPreviousRecord' || command !== undefined);
   const hasOtherWay = isAdvised || (rescue.way === 'Survivor' && quorumOf(verdict) === 'True');
-  if (hasOtherWay || !isStalled(verdict)) return undefined;
-  if (cluster.pageservers === undefined)
-    return { kind: 'PageserverNotNamed', hasController: cluster.spec.storageController !== undefined };
-  const answer = cluster.pageservers.positions.read(timeline)?.answer;
-  if (answer?.kind !== 'Position') return undefined;
-  const { positions, memberFacts } = context.record;
-  const known = { baseline: positions.baseline, hadOutdatedVoters: memberFacts.hadOutdatedVoters };
-  return { kind: 'Branch', lsn: branchPointOf(answer, known, rescue), ...newBranchAt(context, answer, known, rescue) };
+  return !hasOtherWay && isStalled(verdict);
 }
 
 function isStalled({ conditions }: TimelineVerdict): boolean {

@@ -7,6 +7,7 @@ import { blocked, type Plan } from '../../../domain/recovery/plan.ts';
 import type { Planned } from '../../../domain/recovery/recovery-plan.ts';
 import { NO_RESCUE } from '../../../domain/rescue/branch-facts.ts';
 import type { Ancestry } from '../../../domain/rescue/branches.ts';
+import { mayObject } from '../../../domain/rescue/decision.ts';
 import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
 import {
   acceptanceOf,
@@ -15,6 +16,7 @@ import {
   isUnderWay,
   msInPhase,
   type Rescue,
+  type RescuePhase,
   shownPhaseOf,
 } from '../../../domain/rescue/rescue.ts';
 import { baselineAfter } from '../../../domain/rescue/rescued-baseline.ts';
@@ -117,10 +119,9 @@ export function inProgress(
   decided = observed.status.rescue,
 ): Acted & { readonly rescuing: Rescuing } {
   const { rescue: before } = observed;
-  const { times, restarts, walForeignBytes } = decided ?? {};
   const { entry: own, notes } = storeRescue(rescue);
-  const entry = { ...own, times, restarts, walForeignBytes };
-  const isSamePhase = before !== undefined && shownPhaseOf(before) === entry.phase;
+  const isSamePhase = before !== undefined && shownPhaseOf(before) === own.phase;
+  const entry = { ...own, ...carriedOver(decided, input, isSamePhase ? undefined : rescue.phase) };
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);
@@ -151,6 +152,18 @@ export function inProgress(
 }
 
 /**
+ * The fields of `status.rescue` that come from the approved plan (`decided`). `entered` is the phase that the rescue has entered in this
+ * reconcile, if any. It can change `abandonedCount`.
+ */
+function carriedOver(decided: RescueEntry | undefined, { decision }: RescueInput, entered: RescuePhase | undefined) {
+  const { times, restarts, walForeignBytes, abandonedCount } = decided ?? {};
+  const kept = { times, restarts, walForeignBytes };
+  if (entered === 'Done') return kept;
+  const hasFailed = entered === 'Abandoned' && !mayObject(decision);
+  return { ...kept, abandonedCount: hasFailed ? (abandonedCount ?? 0) + 1 : abandonedCount };
+}
+
+/**
  * The baseline to store when the rescue enters a new phase; undefined if the baseline stays as it is. If the replicas had two conflicting
  * histories, the result describes the history that the approved plan keeps.
  */
@@ -166,9 +179,12 @@ function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) 
 export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
   const { plan } = acted.planned;
   const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
+  // Once the timeline is healthy, its abandoned rescues must not count against the rescue of a later loss.
+  const abandonedCount = plan.kind === 'Settled' ? undefined : status.rescue?.abandonedCount;
   // A rescue stores in `foreignTerm` the term of a compute that it suspects of running on outdated replicas. If the rescue was abandoned
   // and the timeline needs no other, the suspicion was wrong. Clear the term then, or a later rescue would reject that healthy compute.
-  const result = status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined } : status.rescue;
+  const result =
+    status.rescue?.phase === 'Abandoned' ? { ...status.rescue, foreignTerm: undefined, abandonedCount } : status.rescue;
   const rescuing = { entry: isKept ? result : undefined };
   const listens =
     rescue !== undefined &&

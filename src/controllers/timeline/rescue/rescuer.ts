@@ -25,6 +25,7 @@ import { type Acted, correlation, type Decision, type Observed } from '../steps.
 import { ancestryOf } from './ancestry.ts';
 import { gatherInput, isDeletedAtPageserver, judgeRest, lastCommitOf, pendingAnnotation } from './input.ts';
 import { isConfirmedMeanwhile, isRecent, NOT_ASKED, readPageserver } from './reading.ts';
+import { giveUpPlan } from './last-resort.ts';
 import { withoutBranchesOfConflict } from './lost-branches.ts';
 import { voidOldHorizons } from './old-horizons.ts';
 import { findTimes } from './times.ts';
@@ -125,6 +126,8 @@ export class Rescuer {
     const isDeleted = mayAct && plan.refusal === 'NotOnPageserver' && (await isDeletedAtPageserver(observed, signal));
     if (isDeleted || (mayAct && isGivenUp(input, plan.id, plan.refusal)))
       return retired(observed, acted.planned, { ...entry, refusal: plan.refusal });
+    const givenUp = mayAct ? giveUpPlan(observed, input, plan) : undefined;
+    if (givenUp !== undefined) return inProgress(observed, acted.planned, input, givenUp, entry);
     const isAutomatic = verdict !== 'Decided';
     if (mayAct && (!isAutomatic || (allowsAutoRescue(observed) && needsNobody(input, plan, entry.wasAtRest)))) {
       const rescue = skipUpload(input, beginRescue(input, plan));
@@ -245,13 +248,14 @@ function entryOf(
   times: NonNullable<RescueEntry['times']>,
 ): RescueEntry {
   const { pageserver, ancestry } = input;
-  const { foreignTerm, walForeignBytes = 0 } = observed.status.rescue ?? {};
+  const { foreignTerm, walForeignBytes = 0, abandonedCount } = observed.status.rescue ?? {};
   // `walForeignBytes` reports how much WAL a compute has written on outdated replicas. If some of those replicas are lost later, a new
   // count comes out too low. So never report less than the stored plan did, as long as it is about the same compute.
   const countedBytes = foreignTerm !== undefined && foreignTerm === plan.foreignTerm?.toString() ? walForeignBytes : 0;
   return {
     ...planEntry(plan),
     phase: 'Planned',
+    abandonedCount,
     times,
     walForeignBytes: Math.max(countedBytes, toCount(foreignBytesOf(input, plan.foreignTerm))) || undefined,
     wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
