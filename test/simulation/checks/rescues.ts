@@ -80,9 +80,10 @@ export class RescueChecks {
       }
       if (pageserver.corrupted.has(timeline) && !this.corrupted.has(timeline)) {
         this.corrupted.add(timeline);
-        const assuming = {
-          'No vote without history': !timeline.hasEverForked || isUnderWay(rescueOf(world, timeline)),
-        };
+        // No client was told of the record that a rescue writes, but replicas that vote without it have lost committed WAL all the same.
+        const hasLostRecord = pageserver.joinOf(timeline) === (timeline.emptyRecord?.end ?? NaN);
+        const hasForked = timeline.hasEverForked || hasLostRecord;
+        const assuming = { 'No vote without history': !hasForked || isUnderWay(rescueOf(world, timeline)) };
         yield { kind: 'the pageserver takes another history', detail: name, assuming };
       }
       if (this.overruled.get(timeline)?.hasPanicked && this.overruled.delete(timeline))
