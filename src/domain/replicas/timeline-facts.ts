@@ -345,15 +345,17 @@ export function isExplained({ baseline, replicas }: Positions, ingested: Ingeste
 
 /**
  * Whether a member that lost its replica is still expected to have the commits that it had before. That is so if those commits belong to
- * the timeline's current history. If the member then returns with an old disk that lacks them, its replica counts as hollow, and not as
- * merely lagging.
+ * the timeline's current history, which includes the commits that only the pageserver is known to have (`owedLsn`). If the member then
+ * returns with an old disk that lacks them, its replica counts as hollow, and not as merely lagging.
  */
 function isOwed(
   position: KnownPosition,
   baseline: Baseline | undefined,
 ): position is KnownPosition & { commitLsn: Lsn } {
   if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
-  return position.commitLsn !== undefined && position.commitLsn <= baseline.endLsn;
+  return (
+    position.commitLsn !== undefined && position.commitLsn <= maxLsn(baseline.endLsn, baseline.owedLsn ?? INVALID_LSN)
+  );
 }
 
 function isGone(state: ReplicaStateKind): boolean {

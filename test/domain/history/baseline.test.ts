@@ -5,7 +5,7 @@ import { lsn } from '../../../src/domain/lsn.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { withForgottenCommits } from '../../../src/domain/replicas/forgotten-commits.ts';
 import { replacedFrom } from '../../../src/domain/rescue/branch-facts.ts';
-import { learnPositions } from '../../../src/domain/replicas/timeline-facts.ts';
+import { learnPositions, NO_MEMBER_FACTS, recall } from '../../../src/domain/replicas/timeline-facts.ts';
 import type { Witness } from '../../../src/domain/replicas/replica-state.ts';
 import {
   configuration,
@@ -165,6 +165,14 @@ test('a lost replica owes its committed WAL, even if it had forgotten its commit
   expect(owed(950n)).toEqual({ commitLsn: 950n });
   expect(owed(1_100n)).toEqual({ commitLsn: RECORD.endLsn });
   expect(owed(950n, RECORD.term - 1n)).toEqual({ commitLsn: 200n });
+});
+
+test("a lost replica also owes the commits after the baseline's end, unless they were given up", () => {
+  const commitLsn = RECORD.endLsn + 100n;
+  const replicas = new Map([[id(1), { commitLsn }]]);
+  const owed = (owedLsn?: bigint) =>
+    recall(NO_MEMBER_FACTS, { baseline: { ...RECORD, owedLsn }, replicas }).recorded.get(id(1))?.commitLsn;
+  expect([owed(commitLsn), owed()]).toEqual([commitLsn, undefined]);
 });
 
 test('the horizon of a disk from before a rescue makes no seed hollow', () => {
