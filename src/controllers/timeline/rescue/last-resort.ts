@@ -10,7 +10,6 @@ import { isOverlong } from '../../../domain/rescue/rescue.ts';
 import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
 import { beginRescue } from '../../../domain/rescue/transitions.ts';
 import type { Judged, Observed, ReconcileContext } from '../steps.ts';
-import type { Shown } from './progress.ts';
 
 // The last resort for a timeline that cannot be rescued: a new branch from the data that the pageserver has.
 
@@ -35,7 +34,7 @@ export function findLastResort(context: ReconcileContext, judged: Judged): LastR
  *
  * The plan's own baseline is not used, because the plan may have chosen one of two histories, and nobody has agreed to that choice.
  */
-export function giveUpPlan(observed: Observed, planned: RescueInput, plan: RescuePlan): Shown | undefined {
+export function giveUpPlan(observed: Observed, planned: RescueInput, plan: RescuePlan) {
   if (plan.refusal !== undefined || !keepsBeingAbandoned(observed.status.rescue)) return undefined;
   const input = { ...planned, ...storedFacts(observed) };
   const rescue = beginRescue(input, plan);
