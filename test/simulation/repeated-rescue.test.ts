@@ -59,6 +59,7 @@ test('a third rescue can still succeed, and the next loss begins a new count', (
     await loseAllDisks(it);
     await abandonRescue(it);
     await abandonRescue(it);
+    expect(statusOf(it).alternative).toBeDefined();
     await it.decideUntilSafe();
     expect(statusOf(it).alternative).toBeUndefined();
     await loseAllDisks(it);

@@ -50,7 +50,8 @@ const GOALS = { Begin: 'Rescued', Cancel: 'Cancelled', Retire: 'Retired' } as co
 const NOTHING = {
   Begin: 'No timeline needs a rescue.',
   Cancel: 'No rescue is under way.',
-  Retire: 'Nothing was retired: no timeline has a rescue that is permanently refused.',
+  Retire:
+    'Nothing was retired: no timeline has a rescue that is permanently refused, has lasted 15 minutes, or was abandoned twice.',
 } as const;
 
 const WRITES_AT_ONCE = 16;

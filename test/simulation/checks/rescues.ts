@@ -80,7 +80,8 @@ export class RescueChecks {
       }
       if (pageserver.corrupted.has(timeline) && !this.corrupted.has(timeline)) {
         this.corrupted.add(timeline);
-        // No client was told of the record that a rescue writes, but replicas that vote without it have lost committed WAL all the same.
+        // No client was told of a record without data, whether a rescue or an idle compute wrote it. But replicas that vote without that
+        // record have lost committed WAL all the same.
         const hasLostRecord = pageserver.joinOf(timeline) === (timeline.emptyRecord?.end ?? NaN);
         const hasForked = timeline.hasEverForked || hasLostRecord;
         const assuming = { 'No vote without history': !hasForked || isUnderWay(rescueOf(world, timeline)) };
