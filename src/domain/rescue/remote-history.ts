@@ -101,6 +101,9 @@ interface Leaving {
   readonly unusedRemoteLsn?: Lsn | undefined;
 }
 
+/** The phases of a plan or rescue in which no compute has been let onto new replicas yet. */
+const BEFORE_NEW_WAL = ['Planned', 'Uploading', 'Feeding', 'Probing', 'Replaying', 'Finalizing', 'Seeding', 'Copying'];
+
 /**
  * The end of the WAL that the rescue gives up, but leaves in remote storage; 0 if there is none. The operator stores this LSN in the
  * baseline (`replacedEndLsn`), so that later rescues do not use that WAL. It may lie after the baseline's own end.
@@ -108,13 +111,12 @@ interface Leaving {
  * Two kinds of WAL in remote storage are given up:
  * - WAL that is not proven to continue the pageserver's WAL.
  * - WAL of a compute that started on outdated replicas. Only those replicas show how much of it was uploaded, and they may be lost at any
- *   time. So its end is stored as soon as the rescue is planned.
+ *   time. So its end is stored as soon as the operator knows of that compute, even if the compute starts in the middle of the rescue.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
-  if (rescue === undefined || !['Planned', 'Uploading', 'Seeding', 'Copying'].includes(rescue.phase))
-    return INVALID_LSN;
+  if (rescue === undefined || !BEFORE_NEW_WAL.includes(rescue.phase)) return INVALID_LSN;
   const { unusedRemoteLsn, foreignTerm } = rescue;
-  const isUnused = unusedRemoteLsn !== undefined && rescue.phase !== 'Uploading';
+  const isUnused = unusedRemoteLsn !== undefined && ['Planned', 'Seeding', 'Copying'].includes(rescue.phase);
   const unusedLsn = isUnused ? lsn(unusedRemoteLsn - 1n) : INVALID_LSN;
   if (rescue.phase === 'Copying') return unusedLsn;
   const uploaders = replicas.filter((each) => hasFilledSegment([each], foreignTerm, rescue.lsn));

@@ -4,7 +4,7 @@ import { answersOf } from '../observation.ts';
 import { isRelay, soundEnd } from '../history/history.ts';
 import { differsFromPageserver } from '../history/ingested.ts';
 import { invitesForeignCompute } from './foreign-compute.ts';
-import { isRemoteWalForeign } from './remote-history.ts';
+import { isRemoteWalForeign, mayStorageDiffer } from './remote-history.ts';
 import type { RescueInput } from './rescue-plan.ts';
 import { hasWaited, isSilent, type Present } from './present.ts';
 import { hasReplayed, msInPhase, type PageserverRescueIn } from './rescue.ts';
@@ -204,7 +204,8 @@ function replacedFormerMembers({ observation, members, replaced = [] }: RescueIn
 function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, first: Present) => RescueStep) {
   return phase<Current>((scene) => {
     const { input, rescue, present, seed } = scene;
-    const preparation = awaitRefill(scene) ?? uploadAgain(scene) ?? keepComputesAway(scene);
+    const preparation =
+      leaveOverwrittenWal(scene) ?? awaitRefill(scene) ?? uploadAgain(scene) ?? keepComputesAway(scene);
     if (preparation !== undefined) return preparation;
     const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed, input.baseline));
     const readers = candidates.filter(({ id }) => isProbedByRestore(rescue) && input.readers?.has(id) === true);
@@ -215,6 +216,17 @@ function phaseWithSeed<Current extends Reseeding>(step: (scene: Scene<Current>, 
     const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? source ?? able[0];
     return first === undefined ? abandon(input, rescue) : unlessRefusedByRestore(scene, step(scene, first));
   });
+}
+
+/**
+ * Stops the use of remote storage if its WAL has become doubtful since the search began. A compute can start on outdated replicas in the
+ * middle of a rescue, and its uploads then replace the segments that the rescue has checked. The phase `Uploading` skips such WAL.
+ */
+function leaveOverwrittenWal({ input, rescue }: Scene): RescueStep | undefined {
+  const usesRemoteWal = rescue.phase === 'Probing' || rescue.phase === 'Replaying';
+  return usesRemoteWal && mayStorageDiffer(input.baseline)
+    ? enter(input, rescue, { phase: 'Uploading', remoteLsn: undefined })
+    : undefined;
 }
 
 function uploadAgain(scene: Scene): RescueStep | undefined {

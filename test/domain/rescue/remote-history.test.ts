@@ -26,3 +26,15 @@ test.each(['Seeding', 'Copying'])(
 test('a rescue that can still be cancelled has given up no segment', () => {
   expect(givenUpUploadsEnd([], { phase: 'Uploading', lsn: 500n, unusedRemoteLsn: SEGMENT })).toBe(0n);
 });
+
+test.each([
+  ['Planned', true],
+  ['Feeding', true],
+  ['Probing', true],
+  ['Replaying', true],
+  ['Finalizing', true],
+  ['Done', false],
+])('the uploads of a compute on outdated replicas count as given up in %s: %s', (phase, isGivenUp) => {
+  const replicas = [{ status: { lastLogTerm: 3n, commitLsn: SEGMENT + 100n } }];
+  expect(givenUpUploadsEnd(replicas, { phase, lsn: 500n, foreignTerm: 3n })).toBe(isGivenUp ? SEGMENT + 100n : 0n);
+});
