@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
 import { type Hour, hour, TYPICAL } from './hour.ts';
+import { Timeline } from './neon/timeline.ts';
 import { Terminal } from './person/terminal.ts';
 
 // A timeline whose rescues keep being abandoned has a last resort.
@@ -52,6 +53,44 @@ test('the last resort is offered after the second abandoned rescue, and retires 
     await it.world.pass(60);
     expect(statusOf(it).rescue).toMatchObject({ phase: 'Retired', abandonedCount: 2 });
     it.expectFinding('a rescue ends in its last resort');
+  }));
+
+test('creating the advised branch retires the timeline, and another branch does not', () =>
+  hour(ONE, async (it) => {
+    const [timeline] = it.timelines as [Timeline];
+    await loseAllDisks(it);
+    await abandonRescue(it);
+    await abandonRescue(it);
+    const [, id] = /new_timeline_id":"(\w+)"/.exec((await run(it, 'status')).text)!;
+
+    it.pageserver.branch(new Timeline(100, timeline.membership), timeline);
+    await it.world.pass(120);
+    expect(statusOf(it).rescue?.phase).toBe('Planned');
+
+    it.pageserver.branch(Object.assign(new Timeline(101, timeline.membership), { id }), timeline);
+    await it.world.pass(120);
+    expect(statusOf(it).rescue).toMatchObject({ phase: 'Retired', abandonedCount: 2 });
+    it.expectFinding('a rescue ends in its last resort');
+  }));
+
+test('if the lost disks return, the count ends without a rescue', () =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    // Only the disks have the last commits, so their return makes the plan obsolete.
+    pageserver.hasRemoteStorage = false;
+    await world.pass(20);
+    await it.stopComputes();
+    await world.pass(60);
+    world.backUp();
+    it.strike([1, 2, 3], 'Empty', () => pageserver.crash());
+    await it.untilPlanned();
+    it.decide();
+    await untilPhase(it, 'Uploading', 'Probing');
+    it.strike([1, 2, 3], 'Snapshot');
+    await untilPhase(it, 'Abandoned');
+    expect(statusOf(it).rescue).toMatchObject({ abandonedCount: 1 });
+    await it.untilSafe();
+    expect(statusOf(it).rescue?.abandonedCount).toBeUndefined();
   }));
 
 test('a third rescue can still succeed, and the next loss begins a new count', () =>
