@@ -1201,6 +1201,11 @@ spec:
                         - args
                       type: object
                       x-kubernetes-map-type: atomic
+                    isPastUnknown:
+                      description: True if the operator has never read this timeline's WAL on a replica, for example because it was installed
+                        after the loss. The rescue then has nothing to compare old WAL with, and uses no replica in
+                        quarantine.
+                      type: boolean
                     isReplayed:
                       description: True once the pageserver has read all usable WAL in remote storage, or there was none.
                       type: boolean

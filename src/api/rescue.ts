@@ -164,6 +164,12 @@ export const rescueSchema = z
           'with any other term may have started on outdated replicas.',
       )
       .optional(),
+    isPastUnknown: flag()
+      .describe(
+        "True if the operator has never read this timeline's WAL on a replica, for example because it was installed after the loss. " +
+          'The rescue then has nothing to compare old WAL with, and uses no replica in quarantine.',
+      )
+      .optional(),
     skipsRemoteWal: flag()
       .describe(
         'True in a plan that uses no WAL from remote storage, because segments of another history may be there.',

@@ -1,5 +1,5 @@
 import { describeError } from '../base/failure.ts';
-import type { Baseline } from '../domain/history/baseline.ts';
+import { type Baseline, knowsWal } from '../domain/history/baseline.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import { minLsn } from '../domain/lsn.ts';
 import { isRelayFrom, isSeed, objectionToSeed, type Seed } from '../domain/rescue/seed.ts';
@@ -36,7 +36,7 @@ export async function putBack(
   const { map, own, log } = context;
   const told = context.told.timelines.get(formatTenantTimelineId(id));
   const baseline = told?.positions().baseline;
-  if (told?.acceptedLoss === undefined || baseline === undefined) return undefined;
+  if (told?.acceptedLoss === undefined || !knowsWal(baseline)) return undefined;
   const setAside = await own.findSetAside(id, signal);
   if (setAside === undefined) return undefined;
   if (!hasMoreThanIsLeft(setAside.status, baseline, told.seed, await members.read(signal))) return undefined;

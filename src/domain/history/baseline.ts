@@ -3,7 +3,7 @@ import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn, SEGMENT_BYTES } from '../lsn.ts';
 import { type Generation, INVALID_GENERATION, USUAL_MEMBER_COUNT } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
-import type { Term, TermLsn } from '../term.ts';
+import { INITIAL_TERM, type Term, type TermLsn } from '../term.ts';
 import {
   beginsEarlier,
   beginsLater,
@@ -112,6 +112,22 @@ export function hasTwoHistories(
   baseline: { readonly conflict?: unknown; readonly joinedLsn?: unknown } | undefined,
 ): boolean {
   return (baseline?.conflict ?? baseline?.joinedLsn) !== undefined;
+}
+
+/** The baseline of a timeline of which the operator has never read any WAL. */
+export const EMPTY_BASELINE: Baseline = {
+  startLsn: INVALID_LSN,
+  endLsn: INVALID_LSN,
+  term: INITIAL_TERM,
+  terms: [],
+  commitLsn: INVALID_LSN,
+  generation: INVALID_GENERATION,
+  readAtMs: 0,
+};
+
+/** Whether the baseline describes any WAL, so that other WAL can be compared with it. */
+export function knowsWal(baseline: Baseline | undefined): baseline is Baseline {
+  return baseline !== undefined && baseline.endLsn !== INVALID_LSN;
 }
 
 /** Makes a baseline from the WAL of one replica (`log`) alone, without any earlier knowledge of the timeline. */

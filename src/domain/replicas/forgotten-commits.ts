@@ -5,7 +5,7 @@ import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Ingested } from '../history/ingested.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
-import { type Baseline, baselineFrom, replacedSpanOf } from '../history/baseline.ts';
+import { type Baseline, baselineFrom, EMPTY_BASELINE, replacedSpanOf } from '../history/baseline.ts';
 import { relate } from '../history/history.ts';
 import { unseenForkOf } from '../history/joined.ts';
 import type { Replica } from './replica-state.ts';
@@ -69,6 +69,16 @@ export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shown
   );
   const owedLsn = !isContested(known) && isBeyondAll(furthest, known, counted) ? furthest : undefined;
   return owedLsn === known.owedLsn ? known : { ...known, owedLsn };
+}
+
+/**
+ * An empty baseline, if the operator first sees a timeline after all its replicas were lost. That happens if the operator is installed after
+ * the loss, or if the SafekeeperTimeline is created again. A baseline normally comes from a replica. Without one, there would be no place
+ * for `owedLsn`, and a crash of the pageserver would erase the only sign that the timeline had commits.
+ */
+export function baselineForLoss(replicas: readonly Replica[], ingested: Ingested | undefined): Baseline | undefined {
+  const areAllLost = replicas.length > 0 && replicas.every(({ state }) => state === 'Lost');
+  return areAllLost && ingested?.isUnwritten === false ? EMPTY_BASELINE : undefined;
 }
 
 function isBeyondAll(position: Lsn, known: Baseline | undefined, replicas: readonly Replica[]): boolean {

@@ -1,6 +1,6 @@
 import { findContradiction, withAllMembers } from './by-baseline.ts';
 import { acceptLog, type Baseline, withReplacedEnd } from '../history/baseline.ts';
-import { withOwedLsn } from './forgotten-commits.ts';
+import { baselineForLoss, withOwedLsn } from './forgotten-commits.ts';
 import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from '../history/history.ts';
 import { unseenForkOf } from '../history/joined.ts';
 import { withAgreedShards } from '../history/shards.ts';
@@ -208,7 +208,8 @@ export function learnPositions(
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);
   const kept = forcedLog(planned);
-  const read = planned.baseline === undefined ? undefined : withOwedLsn(planned.baseline, replicas, planned.owedLsn);
+  const stored = planned.baseline ?? baselineForLoss(replicas, ingested);
+  const read = stored === undefined ? undefined : withOwedLsn(stored, replicas, planned.owedLsn);
   const next = kept === undefined ? read : acceptLog(planned.baseline, kept, wallTimeMs);
   const withPast = (latest: Baseline) => {
     const replaced = withReplacedEnd(before.baseline, latest, givenUpLsn);

@@ -182,7 +182,7 @@ function whatIsUnknown(entry: RescueEntry) {
       entry.skipsRemoteWal === true &&
       'whether remote storage has later commits: the rescue does not read that storage, because WAL of another history may be there; to keep the remote WAL files, copy them before new WAL overwrites them',
     readsRemoteWal(entry) &&
-      parseLsn(entry.committedLsn) === INVALID_LSN &&
+      isPastUnknown(entry) &&
       "whether remote storage has later commits: the rescue cannot use them, because the operator knows nothing of this timeline's past; to keep the remote WAL files, copy them before new WAL overwrites them",
     hasRemoteWalAfterSource(entry) &&
       'whether the WAL in remote storage continues the WAL of the remaining replica: if not, the commits that only remote storage has are lost',
@@ -201,30 +201,31 @@ function whatIsUnknown(entry: RescueEntry) {
 
 /**
  * Says what is unknown about replicas in quarantine. Such a replica is used only if the rescue restarts its pod, and `restore` finds that
- * the replica fits the commits that the operator knows. The operator may know no commit, for example because somebody has deleted the
- * SafekeeperTimeline after the loss.
+ * the replica fits the commits that the operator knows. The operator may never have read the timeline's WAL, for example because somebody
+ * has deleted the SafekeeperTimeline after the loss.
  */
-function whatQuarantineMayHave({
-  restarts = [],
-  walLostBytes,
-  committedLsn,
-  foreignTerm,
-}: RescueEntry): string | false {
+function whatQuarantineMayHave(entry: RescueEntry): string | false {
+  const { restarts = [], walLostBytes, foreignTerm } = entry;
   if (restarts.length === 0)
     return (
       walLostBytes > 0 &&
       'whether old replicas in quarantine/ on the safekeepers have some of the lost WAL: the rescue leaves those replicas unused'
     );
+  if (isPastUnknown(entry))
+    return "whether old replicas in quarantine/ have commits that the rescue does not keep: the rescue leaves those replicas unused, because the operator has never read this timeline's WAL and so cannot check that they have the right history";
   const except =
     foreignTerm === undefined
       ? ''
       : `, except replicas that end in term ${foreignTerm}; those stay in quarantine, because their WAL may come from the compute that has started on outdated replicas`;
-  if (walLostBytes > 0)
-    return `how much of the lost WAL is in old replicas in quarantine/: the rescue restarts the pods and uses those replicas${except}`;
   return (
-    parseLsn(committedLsn) === INVALID_LSN &&
-    'whether old replicas in quarantine/ have commits that the rescue does not keep: the rescue leaves those replicas unused, because the operator knows no commit of this timeline and so cannot check that they have the right history'
+    walLostBytes > 0 &&
+    `how much of the lost WAL is in old replicas in quarantine/: the rescue restarts the pods and uses those replicas${except}`
   );
+}
+
+/** Earlier releases of the operator do not set the field. Their plans show an unknown past by having no committed position. */
+function isPastUnknown(entry: RescueEntry): boolean {
+  return entry.isPastUnknown === true || parseLsn(entry.committedLsn) === INVALID_LSN;
 }
 
 function whatChanges({ restarts = [], deletes, absent, pageserverLsn, foreignTerm, survivor }: RescueEntry) {

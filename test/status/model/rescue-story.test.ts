@@ -47,8 +47,9 @@ test('a plan that skips remote storage says so, and promises nothing from there'
   expect(told({ walLostBytes: 1 })['Goes on']).toContain('remote storage');
 });
 
-test('a plan without any known commit says that it leaves replicas in quarantine unused', () => {
+test('a plan for a timeline whose WAL was never read says that it leaves replicas in quarantine unused', () => {
   expect(told({ restarts: [1], committedLsn: '0/0' })['Unknown']).toMatch(/quarantine.* unused/);
+  expect(told({ restarts: [1], walLostBytes: 1, isPastUnknown: true })['Unknown']).toMatch(/quarantine.* unused/);
   expect(told({ restarts: [1], walLostBytes: 1 })['Unknown']).toMatch(/quarantine.* uses/);
   expect(told({ committedLsn: '0/0' })['Unknown']).not.toContain('quarantine');
 });

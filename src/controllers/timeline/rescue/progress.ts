@@ -156,8 +156,8 @@ export function inProgress(
  * reconcile, if any. It can change `abandonedCount`.
  */
 function carriedOver(decided: RescueEntry | undefined, { decision }: RescueInput, entered: RescuePhase | undefined) {
-  const { times, restarts, walForeignBytes, abandonedCount } = decided ?? {};
-  const kept = { times, restarts, walForeignBytes };
+  const { times, restarts, walForeignBytes, isPastUnknown, abandonedCount } = decided ?? {};
+  const kept = { times, restarts, walForeignBytes, isPastUnknown };
   if (entered === 'Done') return kept;
   const hasFailed = entered === 'Abandoned' && !mayObject(decision);
   return { ...kept, abandonedCount: hasFailed ? (abandonedCount ?? 0) + 1 : abandonedCount };

@@ -2,6 +2,7 @@ import { annotations } from '../../../api/names.ts';
 import { earlierPlanOf, planEntry, type RescueEntry, toCount } from '../../../api/rescue.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import type { Logger } from '../../../base/log.ts';
+import { knowsWal } from '../../../domain/history/baseline.ts';
 import type { Veto } from '../../../domain/recovery/actions.ts';
 import { decisionFor, judgeDecision, mayObject, needsNobody, parseDecision } from '../../../domain/rescue/decision.ts';
 import { foreignBytesOf } from '../../../domain/rescue/foreign-compute.ts';
@@ -261,6 +262,7 @@ function entryOf(
     wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
     isUnproven: isUnproven(input, plan) || undefined,
     refusesUnseenCompute: refusesUnseenCompute(input, plan) || undefined,
+    isPastUnknown: !knowsWal(input.baseline) || undefined,
     skipsRemoteWal: skipsRemoteWal(input, plan) || undefined,
     restarts: restartsOf(input, plan).map(Number),
     waitsFor: ancestry?.ancestor,
