@@ -182,7 +182,7 @@ function whileDown(
   nowMs: number,
 ) {
   if (state === 'Ready') return undefined;
-  const noticed = before?.state === state ? before.since : formatTimestamp(nowMs);
+  const noticed = firstNoticed(before?.state === state ? before.since : undefined, nowMs);
   return { safekeeper, node, state, since: Number.isNaN(sinceMs) ? noticed : formatTimestamp(sinceMs) };
 }
 
@@ -201,7 +201,8 @@ function whileUp(
     if (sinceMs === undefined) return undefined;
     return { safekeeper, node, state: 'Unknown', since: formatTimestamp(sinceMs), backSince: formatTimestamp(sinceMs) };
   }
-  const { state, since, backSince = formatTimestamp(nowMs) } = before;
+  const { state, since } = before;
+  const backSince = firstNoticed(before.backSince, nowMs);
   const backMs = Date.parse(backSince);
   // Do not trust the pod's status right after the node is back, because the status still dates from before the outage until the kubelet
   // updates it.
@@ -220,6 +221,14 @@ function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | un
     before?.state === outage.state && before.since !== outage.since && before.backSince === undefined;
   const silentSince = wasBackUnseen ? undefined : before?.silentSince;
   return heard?.kind === 'Silent'
-    ? { ...outage, silentSince: silentSince ?? formatTimestamp(nowMs) }
+    ? { ...outage, silentSince: firstNoticed(silentSince, nowMs) }
     : { ...outage, silentSince, signOfLife: before?.signOfLife };
+}
+
+/**
+ * When the operator first noticed something: the `stored` time, or else now. A stored time in the future comes from a clock that was wrong,
+ * and is replaced too. Otherwise every wait that begins at that time would last as much longer as the clock was wrong.
+ */
+function firstNoticed(stored: string | undefined, nowMs: number): string {
+  return stored !== undefined && Date.parse(stored) <= nowMs ? stored : formatTimestamp(nowMs);
 }
