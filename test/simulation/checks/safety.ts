@@ -219,11 +219,14 @@ export class Safety {
     };
     // A decision changes no disk. The majority that has lost these commits before it needs no help to elect again.
     const isOutvoted = isUnderWay(rescueOf(world, timeline)) && isQuorum(timeline.membership, hasOtherCommits);
+    // A seed stands for all WAL before it, even if it has never acknowledged any. An old disk in its place has lost that WAL.
+    const isBehindSeed = (id: number) =>
+      rescueOf(world, timeline)?.phase === 'Done' &&
+      (world.neon.safekeeper(id).replica(timeline)?.log.end ?? 0) < timeline.seededAt;
+    const hasLost = (id: number) =>
+      !world.isIntact(timeline, id) || hasGoneBack(world, timeline, id) || isBehindSeed(id);
     const premises = voters
-      .filter(
-        (id) =>
-          !world.isIntact(timeline, id) || hasGoneBack(world, timeline, id) || (isOutvoted && hasOtherCommits(id)),
-      )
+      .filter((id) => hasLost(id) || (isOutvoted && hasOtherCommits(id)))
       .map((id): Premises => {
         const { disk } = world.neon.safekeeper(id);
         const start = this.ordered.has(disk) ? undefined : this.starts.get(disk);
