@@ -72,10 +72,7 @@ export function branchesBeyond(pageserver: PageserverAnswer, lsn: Lsn) {
 /** The branches that are lost at the end of a rescue. `keptLsn` is the LSN up to which the WAL from before the loss was recovered. */
 export function lostBranchesAfter(
   pageserver: PageserverAnswer,
-  {
-    lostBranches: planned,
-    replacedBytes,
-  }: { readonly lostBranches: readonly TimelineId[]; readonly replacedBytes: bigint },
+  { lostBranches: planned }: { readonly lostBranches: readonly TimelineId[] },
   keptLsn: Lsn,
 ): readonly TimelineId[] {
   if (pageserver.kind !== 'Position') return planned;
@@ -85,7 +82,7 @@ export function lostBranchesAfter(
   const beyond = branchesBeyond(pageserver, keptLsn).flatMap(({ timelineId, lsn }) =>
     planned.includes(timelineId) || lsn > pageserver.highestLsn ? timelineId : [],
   );
-  return [...new Set([...beyond, ...(replacedBytes > 0n ? planned : [])])].sort().slice(0, LOST_BRANCHES_MAX);
+  return beyond.sort().slice(0, LOST_BRANCHES_MAX);
 }
 
 /** The id of the branch that a person is advised to create when the timeline itself cannot go on. */

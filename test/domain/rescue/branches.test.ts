@@ -59,7 +59,7 @@ test('a full list of lost branches fits a status, and stands for those that it l
 test('a rescue loses the branches that the old history does not reach, and none of the new one', () => {
   const points = { kept: 100n, planned: 200n, newer: 200n, missed: 400n };
   const branches = Object.entries(points).map(([timelineId, at]) => ({ timelineId, lsn: at }));
-  const rescue = { lostBranches: ['kept', 'planned'], replacedBytes: 0n } as never;
+  const rescue = { lostBranches: ['kept', 'planned'] } as never;
   expect(lostBranchesAfter(position(300n, { branches }) as never, rescue, lsn(100n))).toEqual(['missed', 'planned']);
   expect(lostBranchesAfter({ kind: 'Unknown', problem: '' }, rescue, lsn(100n))).toEqual(['kept', 'planned']);
 });

@@ -282,11 +282,16 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
   if (lostWith !== undefined) return withLost(known, [timelineId], lostWith);
   const facts = wasLostWith === undefined ? known : withoutLossesOf(known, wasLostWith);
   if (entry?.phase !== 'Done' && entry?.phase !== 'Retired') return facts;
-  const ids = withDescendants(observed, (entry.lostBranches ?? []) as TimelineId[]);
   const unproven = entry.phase === 'Done' ? unprovenBranches(observed, entry) : mixedBranches(observed, entry);
+  const forked = branchesOfEitherHistory(observed, entry);
+  // A person is asked only one question about a branch. So a branch that is in doubt for both reasons counts as lost.
+  const lost = [...((entry.lostBranches ?? []) as TimelineId[]), ...unproven.filter((id) => forked.includes(id))];
   const doubted = withDescendants(observed, unproven);
   const kept = entry.compute === 'Resumed' || doubted.length > 0 ? withoutLossesOf(facts, entry.id) : facts;
-  return withLost(doubted.length > 0 ? withDoubts(kept, doubted, entry.id) : kept, ids, entry.id);
+  const asked = doubted.length > 0 ? withDoubts(kept, doubted, entry.id) : kept;
+  const settled = withLost(asked, withDescendants(observed, lost), entry.id);
+  if (forked.length === 0) return settled;
+  return withDoubts(settled, withDescendants(observed, forked), doubtAt(observed.clock.wallTimeMs()));
 }
 
 /**
@@ -300,6 +305,15 @@ function unprovenBranches({ cluster, timeline, rescue }: Observed, entry: Rescue
   return beyond
     .map(({ timelineId }) => timelineId)
     .filter((id) => rescue.lostBranches.includes(id) && entry.lostBranches?.includes(id) !== true);
+}
+
+/**
+ * The branches that a rescue's plan listed as lost, and whose branch points the rescue has reached after all, in a timeline whose history
+ * was once replaced. The WAL that is there now belongs to the new history, but such a branch may be built on the old one.
+ */
+function branchesOfEitherHistory({ rescue }: Observed, entry: RescueEntry): TimelineId[] {
+  if (rescue === undefined || rescue.replacedBytes === 0n) return [];
+  return rescue.lostBranches.filter((id) => entry.lostBranches?.includes(id) !== true);
 }
 
 /**
