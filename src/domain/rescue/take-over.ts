@@ -160,7 +160,8 @@ function endWith(input: RescueInput, rescue: Resuming, verdict: Verdict | undefi
   if (pageserver.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
   const statuses = presentOf(input, rescue).flatMap(({ status }) => status ?? []);
   const isLevel = pageserver.lowestLsn === pageserver.highestLsn;
-  const hasWritten = compute !== 'Stuck' && statuses.some(hasWal);
+  // An old disk that has returned has WAL too, but that WAL does not show that a compute could start on the seeds.
+  const hasWritten = compute !== 'Stuck' && statuses.some((each) => hasWal(each) && hasGoneOn(each, rescue));
   const goesOn = hasWritten && (pageserverLsn <= lsn || pageserver.lowestLsn > pageserverLsn);
   if (goesOn || (isLevel && pageserver.isStartable)) return finish(input, rescue, verdict);
   if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
