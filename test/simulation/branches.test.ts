@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { beforeEach, expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
 import { LOST_BRANCHES_MAX } from '../../src/domain/rescue/branches.ts';
@@ -5,6 +6,7 @@ import { type Hour, hour, TYPICAL } from './hour.ts';
 import { NO_MEMBERSHIP } from './neon/membership.ts';
 import { Postgres } from './neon/postgres.ts';
 import { Timeline } from './neon/timeline.ts';
+import { play } from './play.ts';
 
 // "Branches" in docs/internals/rescue.md. The first timeline is the ancestor, whose last WAL is given up.
 
@@ -403,3 +405,12 @@ test.each([
     expect(pageserver.cannotServe(branch.timeline)).toBe(false);
   }),
 );
+
+// The saved run passes even if nobody is asked, because its branch happens to be sound.
+test('a person is asked about a branch whose branch point a rescue regains after two histories', async () => {
+  const saved = readFileSync(new URL('found.txt', import.meta.url), 'utf8').split('\n');
+  const history = JSON.parse(saved.find((line) => line.startsWith('{"seed":1850022,'))!);
+  const questions: string[] = [];
+  await play(history, (line) => line.includes('"reason":"BranchInDoubt"') && questions.push(line));
+  expect(questions.join()).toContain('two different histories');
+});

@@ -50,3 +50,30 @@ test.each(Object.entries(SETUPS))('%s, the lost disks can return without a rescu
     expect(it.world.resources.objectOf(it.timelines[0]!)!.status!.baseline).not.toHaveProperty('owedLsn');
   }),
 );
+
+test('a replica in quarantine stays there, because nothing is known to compare it with', () =>
+  hour(SETUPS['in pods with restore'], async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    pageserver.hasRemoteStorage = false;
+    pageserver.upload();
+    await world.pass(20);
+    world.backUp();
+    await world.pass(150);
+    await it.stopComputes();
+    it.strike([1, 2, 3], 'Snapshot');
+    await it.untilPlanned();
+    world.resources.deleteObject(timeline);
+    await world.pass(10);
+    world.resources.editObject(timeline, {});
+    await it.untilPlanned();
+    await world.pass(90);
+    pageserver.crash();
+    await world.pass(60);
+    const { lsn, isPastUnknown } = it.entryOf(timeline)!;
+    expect(isPastUnknown).toBe(true);
+    await it.decideUntilSafe();
+    expect(it.entryOf(timeline)).toMatchObject({ phase: 'Done', lsn });
+    // A known fault: without its object, the operator forgets the timeline.
+    it.expectFinding('"may be stopped" is untrue');
+  }));

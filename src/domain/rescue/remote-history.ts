@@ -101,8 +101,8 @@ interface Leaving {
   readonly unusedRemoteLsn?: Lsn | undefined;
 }
 
-/** The phases of a plan or rescue in which no compute has been let onto new replicas yet. */
-const BEFORE_NEW_WAL = ['Planned', 'Uploading', 'Feeding', 'Probing', 'Replaying', 'Finalizing', 'Seeding', 'Copying'];
+/** The phases of a plan or rescue in which the operator notes which uploads are given up: all before `Resuming`. */
+const NOTING_PHASES = ['Planned', 'Uploading', 'Feeding', 'Probing', 'Replaying', 'Finalizing', 'Seeding', 'Copying'];
 
 /**
  * The end of the WAL that the rescue gives up, but leaves in remote storage; 0 if there is none. The operator stores this LSN in the
@@ -114,7 +114,7 @@ const BEFORE_NEW_WAL = ['Planned', 'Uploading', 'Feeding', 'Probing', 'Replaying
  *   time. So its end is stored as soon as the operator knows of that compute, even if the compute starts in the middle of the rescue.
  */
 export function givenUpUploadsEnd(replicas: readonly Pick<Replica, 'status'>[], rescue: Leaving | undefined): Lsn {
-  if (rescue === undefined || !BEFORE_NEW_WAL.includes(rescue.phase)) return INVALID_LSN;
+  if (rescue === undefined || !NOTING_PHASES.includes(rescue.phase)) return INVALID_LSN;
   const { unusedRemoteLsn, foreignTerm } = rescue;
   const isUnused = unusedRemoteLsn !== undefined && ['Planned', 'Seeding', 'Copying'].includes(rescue.phase);
   const unusedLsn = isUnused ? lsn(unusedRemoteLsn - 1n) : INVALID_LSN;
