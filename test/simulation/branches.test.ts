@@ -414,3 +414,29 @@ test('a person is asked about a branch whose branch point a rescue regains after
   await play(history, (line) => line.includes('"reason":"BranchInDoubt"') && questions.push(line));
   expect(questions.join()).toContain('two different histories');
 });
+
+test('a branch of the new history is not retired when a rescue is abandoned for the WAL in quarantine', () =>
+  hour(ONE, async (it) => {
+    const { world } = it;
+    it.pageserver.hasRemoteStorage = false;
+    it.pageserver.upload();
+    world.backUp();
+    await world.pass(90);
+    world.operator.kill();
+    await crash(it, 'Snapshot');
+    await it.restartComputes(150);
+    world.operator.start();
+    await planned(it);
+    const branch = branchOf(it, mainOf(it));
+    branch.start();
+    await world.pass(60);
+    world.backUp();
+    await world.pass(150);
+    await crash(it, 'Snapshot');
+    await planned(it);
+    it.decide([mainOf(it)]);
+    await until(it, () => it.entryOf(mainOf(it))?.abandonedCount === 1);
+    await rescue(it);
+    await until(it, () => world.resources.saysSafe);
+    expect(world.resources.objectOf(branch.timeline)?.status?.state).toBe('AllReplicasPresent');
+  }));

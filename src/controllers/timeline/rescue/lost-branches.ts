@@ -207,13 +207,22 @@ function cutByPerson(
   if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
   if (rescuing?.entry === undefined) return undefined;
   const { entry } = rescuing;
-  if (entry.phase === 'Abandoned' && SEEDED.has(rescue?.phase) && planned.baseline?.replacedBytes !== undefined)
-    return rescue?.lsn;
+  if (entry.phase === 'Abandoned' && rescue !== undefined && SEEDED.has(rescue.phase))
+    return isReplacedSince(rescue, planned.baseline) ? rescue.lsn : undefined;
   if (entry.phase !== 'Copying' || rescuing.baseline === undefined) return undefined;
   const survivor = planned.replicas.find(({ id }) => Number(id) === entry.survivor)?.status;
   if (survivor === undefined) return undefined;
   const isOther = before !== undefined && relate(before, survivor).kind === 'Other';
   return isOther || entry.pageserverLsn === undefined ? soundEnd(before, survivor) : undefined;
+}
+
+/**
+ * Whether a compute has replaced commits since the rescue was planned. Commits that were replaced before do not count: the branches that
+ * began in them were stored at that time, and a branch that was created afterwards may be intact.
+ */
+function isReplacedSince(plan: { readonly replacedBytes: bigint }, baseline: Baseline | undefined): boolean {
+  if (baseline?.replacedBytes === undefined) return false;
+  return plan.replacedBytes === 0n || baseline.replacedBytes !== plan.replacedBytes;
 }
 
 /** If the timeline has switched to a history that begins earlier, and all of whose WAL may be new, returns the LSN at which it begins. */
