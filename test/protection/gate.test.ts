@@ -74,3 +74,16 @@ test('a claim that is being deleted counts as a disk that goes', () => {
   const view = { ...rehearsed(viewOf()), sites: new Map([['uid-1', { ...EMPTY_SITE, claims }]]) };
   expect(blockersOf(view, view.pods[0]!, 'Repair').map(({ reason }) => reason)).toContain('DiskNeeded');
 });
+
+test.each([
+  ['RestoreMisconfigured', 'RefillFailed'],
+  ['PeersUnreachable', 'RefillFailed'],
+  ['ImageNotPullable', 'NotRefilled'],
+] as const)('the finding %s keeps a pod without a volume by the rule %s', (reason, rule) => {
+  const reasonsIn = (view: GateView) =>
+    blockersOf({ ...view, findings: [{ reason, message: 'A problem.' }] }, view.pods[0]!, 'Repair')
+      .map((blocker) => blocker.reason)
+      .filter((each) => each.includes('Refill'));
+  expect(reasonsIn(withoutVolume)).toEqual([rule]);
+  expect(reasonsIn(healthy)).toEqual([]);
+});

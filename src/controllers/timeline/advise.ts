@@ -3,7 +3,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { type Action, type Address, type Advice, describeAdvice } from '../../domain/advice.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { isUnmanaged, type PodRestart } from '../../domain/next-steps/restart.ts';
+import { hasToKeepData, isUnmanaged, type PodRestart } from '../../domain/next-steps/restart.ts';
 import * as table from '../../domain/next-steps/timeline-steps.ts';
 import type { Alternative } from '../../domain/next-steps/way.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
@@ -86,7 +86,7 @@ export function podRestartOf(context: ReconcileContext, id: SafekeeperId, needsR
   const { spec, repairOutlooks } = context.cluster;
   if (spec.source.kind !== 'pods') return undefined;
   const { pod, refusals, hasPodVolume, mayPause, mayPauseIdle } = repairOutlooks.of(id);
-  const isDiskNeeded = refusals.some(({ reason }) => reason === 'DiskNeeded');
+  const isDiskNeeded = hasToKeepData(refusals);
   const stop = mayPause === true ? 'AnyTime' : mayPauseIdle === true ? 'WithoutComputes' : undefined;
   const deadlock = repairOutlooks.deadlockOf(id);
   const hasToStay = (isDiskNeeded || isUnmanaged(deadlock)) && hasLasted(context);

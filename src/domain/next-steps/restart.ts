@@ -75,23 +75,37 @@ export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
   return isPassing ? undefined : followedBy(`Restarting all pods together would end this wait, but ${message}`, advice);
 }
 
+/** Whether the pod must not be restarted because that would delete its data, and no step of a person can end that refusal. */
+export function hasToKeepData(refusals: readonly Refusal[]): boolean {
+  return refusals.some(({ reason }) => reason === 'DiskNeeded' || reason === 'RefillFailed');
+}
+
+function whyDataStays({ id, refusals }: PodStop): string {
+  const why = refusals.some(({ reason }) => reason === 'RefillFailed')
+    ? 'the new pod might be unable to copy that data again, because a restore container has reported a problem'
+    : 'other timelines need that data';
+  return `The data of safekeeper ${id} would be deleted with its pod, and ${why}.`;
+}
+
 /**
  * The advice to remove a seal in the running pod, which stops no safekeeper. The operator then restores the replica like any other lost
  * replica.
  */
-export function liftSealInPlace({ id, liftsSeal }: PodRestart): Advice {
+export function liftSealInPlace(restart: PodRestart): Advice {
+  const { id, liftsSeal } = restart;
   return {
     text:
-      `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data. ` +
+      `${whyDataStays(restart)} ` +
       `So keep the pod running. First, stop this timeline's compute until safekeeper ${id} has its copy, because the compute would create an empty replica once the seal is gone. ` +
       'Then remove the seal inside the pod, so that the operator can copy the replica',
     action: liftsSeal,
   };
 }
 
-export function repairInPlace({ id, mayStopInPlace, refusals }: PodRestart): Advice {
-  const why = refusals.some(({ reason }) => reason === 'DiskNeeded')
-    ? `The data of safekeeper ${id} would be deleted with its pod, and other timelines need that data.`
+export function repairInPlace(restart: PodRestart): Advice {
+  const { id, mayStopInPlace, refusals } = restart;
+  const why = hasToKeepData(refusals)
+    ? whyDataStays(restart)
     : `Other timelines need safekeeper ${id}, and those timelines cannot be repaired first.`;
   const first =
     mayStopInPlace === 'WithoutComputes'

@@ -9,6 +9,7 @@ export type BlockerReason =
   | 'WouldChange'
   | 'Doubted'
   | 'NotRefilled'
+  | 'RefillFailed'
   | 'NextPodRefused'
   | 'NoRestore'
   | 'OutOfOrder'

@@ -15,6 +15,7 @@ import {
   CHECK,
   type Doubt,
   doubtAboutNextPod,
+  endsOnlyByRestart,
   INJECT_RESTORE,
   type NextPodView,
   whyNoRestore,
@@ -119,7 +120,15 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   },
   WouldChange: { ask: whyNotSameAgain, except: NOT_ALL },
   Doubted: { ask: (view) => nameFinding(doubtAboutNextPod(view, 'TooFewSafekeepers')), except: NECESSARY },
-  NotRefilled: { ask: (view, pod, losesDisk) => losesDisk && whyNotRefilled(view, pod), except: PLAIN },
+  NotRefilled: {
+    ask: (view, pod, losesDisk) => losesDisk && !hasRefillFailed(view) && whyNotRefilled(view, pod),
+    except: PLAIN,
+  },
+  // Like `NotRefilled`, but a person cannot end this refusal: only the restart that it forbids could show that the problem is corrected.
+  RefillFailed: {
+    ask: (view, pod, losesDisk) => losesDisk && hasRefillFailed(view) && whyNotRefilled(view, pod),
+    except: PLAIN,
+  },
   NextPodRefused: { ask: whyRefused, except: ['Revive', 'Drain'] },
   NoRestore: { ask: whyNoRestore, except: PLAIN },
   OutOfOrder: { ask: whyOutOfOrder, except: LEAVING },
@@ -222,6 +231,10 @@ function whyUnlocked({ budgets, evictionWebhook }: GateView): string | false {
     !holdsDrains &&
     'no PodDisruptionBudget or webhook of the operator is ready yet to keep a drain from evicting a second pod'
   );
+}
+
+function hasRefillFailed(view: GateView): boolean {
+  return endsOnlyByRestart(doubtAboutNextPod(view));
 }
 
 function whyNotRefilled(view: GateView, pod: Pod): Objection | undefined {

@@ -28,6 +28,9 @@ export interface NextPodView extends ClusterView {
   readonly findings?: readonly Doubt[];
 }
 
+/** The findings that report on the last run of a pod's `restore`. Only a restart of that pod can end them. */
+const OF_LAST_STARTS = ['RestoreMisconfigured', 'PeersUnreachable'];
+
 /** A finding with one of these `reason` values says that a replacement pod might not start, or might not refill its disk. */
 export const OF_NEXT_PODS = [
   'WebhookUnavailable',
@@ -37,8 +40,7 @@ export const OF_NEXT_PODS = [
   'RestoreRefused',
   'ImageNotPullable',
   'NetworkPolicyMissing',
-  'RestoreMisconfigured',
-  'PeersUnreachable',
+  ...OF_LAST_STARTS,
 ];
 
 export const INJECT_RESTORE: Advice = {
@@ -53,6 +55,10 @@ export const CHECK: Advice = { text: 'See why, and how to correct that', action:
  */
 export function doubtAboutNextPod(view: NextPodView, ...more: string[]): Doubt | undefined {
   return findingOf(view, ...OF_NEXT_PODS, ...more);
+}
+
+export function endsOnlyByRestart(doubt: Doubt | undefined): boolean {
+  return OF_LAST_STARTS.includes(doubt?.reason ?? '');
 }
 
 export function whyRefused(view: NextPodView, pod: Pod) {
