@@ -15,7 +15,7 @@ import {
 } from './fields.ts';
 import { atomicList, listMap, listSet } from './lists.ts';
 import { outageSchema, RETAINED_VOLUMES_MAX, retainedVolumeSchema } from './outages.ts';
-import { seedSchema } from './rescue.ts';
+import { seedSchema } from './seed.ts';
 import { partsSchema } from './command.ts';
 
 export type ProtectionStatus = z.output<typeof protectionStatusSchema>;

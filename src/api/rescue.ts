@@ -1,12 +1,7 @@
 import * as z from 'zod';
-import type { TimelineId } from '../domain/ids.ts';
-import { INVALID_LSN, formatLsn, type Lsn, parseLsn } from '../domain/lsn.ts';
-import { generation } from '../domain/membership.ts';
 import { LOST_BRANCHES_MAX } from '../domain/rescue/branches.ts';
-import { type EarlierPlan, lostBytesOf, type RescuePlan, type RescueRefusal } from '../domain/rescue/rescue-plan.ts';
+import { type RescueRefusal } from '../domain/rescue/rescue-plan.ts';
 import type { ComputeState, RescuePhase } from '../domain/rescue/rescue.ts';
-import type { Seed } from '../domain/rescue/seed.ts';
-import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
 import { bounds } from './bounds.ts';
 import {
   choice,
@@ -19,18 +14,15 @@ import {
   patterned,
   safekeeperId,
   timestamp,
-  toSafekeeperId,
-  whole,
 } from './fields.ts';
 import { atomicList } from './lists.ts';
 import { invocationSchema } from './command.ts';
 
-// The schemas of a rescue in a timeline's status, and of a seed in a pod's roster. stored-rescue.ts converts between the status and the
-// state of a rescue that has begun.
+// The schemas of a rescue in a timeline's status. stored-plan.ts converts between the status and a plan, and stored-rescue.ts between the
+// status and the state of a rescue that has begun.
 
 export type RescueEntry = z.output<typeof rescueSchema>;
 export type RescueNotes = z.output<typeof rescueNotesSchema>;
-export type SeedEntry = z.output<typeof seedSchema>;
 
 const PHASES = [
   'Planned',
@@ -69,12 +61,10 @@ const REFUSALS = [
   'BranchPointLost',
 ] as const satisfies readonly RescueRefusal[];
 
-const ABANDONED_MAX = 2;
-
 const ids = () => atomicList(safekeeperId(), bounds.memberCountMax);
 const lsn = () => patterned(LSN_FORM);
 const decimal = () => patterned(DECIMAL_FORM);
-const foreignTerm = () =>
+export const foreignTerm = () =>
   decimal()
     .describe(
       'Term of a compute that was started on outdated replicas, and has therefore written another history of WAL.',
@@ -300,155 +290,3 @@ export const rescueNotesSchema = z
       .optional(),
   })
   .describe('What the rescue stores in addition to status.rescue.');
-
-export const seedSchema = z
-  .object({
-    lsn: lsn().describe('The LSN at which the new replica begins.'),
-    relayUntilLsn: lsn()
-      .describe('If present, the new replica passes the WAL up to this LSN from remote storage to the pageserver.')
-      .optional(),
-    isProbe: flag().describe('True if the restore container first looks for later WAL in remote storage.').optional(),
-    lastCommitUs: decimal()
-      .describe(
-        "Time of the pageserver's last commit, in microseconds since 1970. WAL in remote storage is used only if it " +
-          'contains that commit. 0 if the pageserver has no commit.',
-      )
-      .optional(),
-    term: decimal().describe('Term of the last compute that wrote to the timeline.'),
-    foreignTerm: foreignTerm(),
-    pgVersion: whole(1, 99).describe('Major version of Postgres.'),
-    generation: whole(0, 2 ** 32 - 1).describe(
-      "Generation of the new replica's membership configuration; 0 if it has none.",
-    ),
-    members: atomicList(
-      z.object({
-        id: safekeeperId().describe('Id of the member.'),
-        host: z.string().max(bounds.urlLengthMax).describe('The host at which computes reach the member.'),
-        pgPort: whole(0, 65_535).describe('The port at which computes reach the member.'),
-      }),
-      bounds.memberCountMax,
-    ).describe("The members in the new replica's membership configuration."),
-    gone: ids().describe('Present or former members that a person has declared gone for good.'),
-  })
-  .describe('A seed: a new replica without WAL, which a rescue creates so that the timeline can go on.');
-
-export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 'phase'> {
-  return {
-    id: plan.id,
-    survivor: plan.survivor === undefined ? undefined : Number(plan.survivor),
-    source: plan.source === undefined ? undefined : Number(plan.source),
-    lsn: formatLsn(plan.lsn),
-    keepLsn: formatLsn(plan.keepLsn),
-    lostBranches: plan.lostBranches.length === 0 ? undefined : [...plan.lostBranches],
-    committedLsn: formatLsn(plan.committedLsn),
-    pageserverLsn: optionalLsn(plan.pageserverLsn),
-    remoteLsn: optionalLsn(plan.remoteLsn),
-    unusedRemoteLsn: optionalLsn(plan.unusedRemoteLsn),
-    readsPartialSegments: plan.readsPartialSegments || undefined,
-    walLostBytes: toCount(lostBytesOf(plan)),
-    hasCompute: plan.hasCompute,
-    absent: plan.absent.map(Number),
-    deletes: plan.deletes.map(Number),
-    walReplacedBytes: plan.replacedBytes === 0n ? undefined : toCount(plan.replacedBytes),
-    foreignTerm: plan.foreignTerm?.toString(),
-  };
-}
-
-/**
- * The parts of the stored rescue that are needed to make the next plan. Undefined unless the stored rescue is only planned, or was
- * abandoned.
- */
-export function earlierPlanOf(entry: RescueEntry | undefined): EarlierPlan | undefined {
-  if (entry?.phase !== 'Planned' && entry?.phase !== 'Abandoned') return undefined;
-  return boundPartsOf({ ...entry, keepLsn: entry.keepLsn ?? entry.lsn });
-}
-
-/**
- * For a rescue that is only planned: the LSN at which the timeline would go on, and the term of a compute that started
- * on outdated replicas, if there is one. Undefined in any other phase.
- */
-export function undecidedPlanOf(entry: RescueEntry | undefined) {
-  if (entry?.phase !== 'Planned') return undefined;
-  const { phase, lsn, foreignTerm = '' } = entry;
-  return { phase, lsn: parseLsn(lsn) ?? INVALID_LSN, foreignTerm: parseTerm(foreignTerm) };
-}
-
-export function boundPartsOf({
-  id,
-  keepLsn = '',
-  committedLsn,
-  pageserverLsn = '',
-  lostBranches = [],
-  foreignTerm = '',
-}: RescueEntry): EarlierPlan {
-  return {
-    id,
-    keepLsn: parseLsn(keepLsn) ?? INVALID_LSN,
-    committedLsn: parseLsn(committedLsn) ?? INVALID_LSN,
-    pageserverLsn: parseLsn(pageserverLsn),
-    lostBranches: lostBranches as TimelineId[],
-    foreignTerm: parseTerm(foreignTerm),
-  };
-}
-
-export function seedEntry(seed: Seed): SeedEntry {
-  return {
-    lsn: formatLsn(seed.lsn),
-    relayUntilLsn: optionalLsn(seed.relayUntilLsn),
-    isProbe: seed.isProbe === true || undefined,
-    lastCommitUs: seed.lastCommitUs?.toString(),
-    term: String(seed.term),
-    foreignTerm: seed.foreignTerm?.toString(),
-    pgVersion: seed.pgVersion,
-    generation: seed.membership.generation,
-    members: seed.membership.members.map((member) => ({ ...member, id: Number(member.id) })),
-    gone: seed.gone.map(Number),
-  };
-}
-
-export function seedOf(entry: SeedEntry): Seed {
-  const members = entry.members.map((member) => ({ ...member, id: toSafekeeperId(member.id) }));
-  return {
-    lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
-    relayUntilLsn: parseLsn(entry.relayUntilLsn ?? ''),
-    isProbe: entry.isProbe,
-    lastCommitUs: entry.lastCommitUs === undefined ? undefined : BigInt(entry.lastCommitUs),
-    term: parseTerm(entry.term) ?? INITIAL_TERM,
-    foreignTerm: parseTerm(entry.foreignTerm ?? ''),
-    pgVersion: entry.pgVersion,
-    membership: { generation: generation(entry.generation), members, newMembers: null },
-    gone: entry.gone.map(toSafekeeperId),
-  };
-}
-
-export function toCount(bytes: bigint): number {
-  return Math.min(Number(bytes), Number.MAX_SAFE_INTEGER);
-}
-
-function optionalLsn(value: Lsn | undefined): string | undefined {
-  return value === undefined ? undefined : formatLsn(value);
-}
-
-/**
- * Whether the command `rescue` can start this plan without further flags, such as `--gone`. This function does not check whether the
- * timeline is paused.
- */
-export function isDecidable(entry: RescueEntry | undefined): boolean {
-  return entry?.decision !== undefined && entry.absent.length + entry.deletes.length === 0;
-}
-
-/**
- * Whether so many rescues were abandoned that a person may give up the timeline instead of agreeing to this plan. One abandoned rescue is
- * normal if something else fails meanwhile. A refused plan does not count, because it has its own advice.
- */
-export function keepsBeingAbandoned(entry: RescueEntry | undefined): boolean {
-  return entry?.phase === 'Planned' && entry.decision !== undefined && (entry.abandonedCount ?? 0) >= ABANDONED_MAX;
-}
-
-/**
- * Whether a rescue that creates seeds is planned or under way. A mere plan counts too, so that `restore` learns of the rescue before the
- * rescue excludes any member. An excluded member responds "deleted", which `restore` must not mistake for a deletion of the timeline.
- */
-export function needsSeeds(entry: RescueEntry | undefined): boolean {
-  return entry !== undefined && entry.survivor === undefined && !['Done', 'Abandoned', 'Retired'].includes(entry.phase);
-}

@@ -14,7 +14,8 @@ import {
 import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
 import { FINGERPRINT, GENERATION } from './baseline-codecs.ts';
 import { toSafekeeperId } from './fields.ts';
-import { boundPartsOf, planEntry, type RescueEntry, type RescueNotes, toCount } from './rescue.ts';
+import type { RescueEntry, RescueNotes } from './rescue.ts';
+import { boundPartsOf, planEntry, toCount } from './stored-plan.ts';
 
 // Converts between the state of a rescue and its stored form in `status.rescue` and `status.internal.rescue`. All releases use the same
 // stored form. It differs from the state in two points:

@@ -2,7 +2,7 @@ import { toSafekeeperId } from '../api/fields.ts';
 import { mergePositions } from '../api/merge-positions.ts';
 import { unpackPositions } from '../api/packed-positions.ts';
 import { type AcceptedLoss, groupOf, type TimelineGroup } from '../api/protection.ts';
-import { seedOf } from '../api/rescue.ts';
+import { seedOf } from '../api/seed.ts';
 import type { Roster } from '../api/roster.ts';
 import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
 import type { MemberFacts } from '../domain/replicas/timeline-facts.ts';

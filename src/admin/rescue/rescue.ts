@@ -3,7 +3,7 @@ import { annotations, TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { countOf } from '../../base/text.ts';
-import { keepsBeingAbandoned } from '../../api/rescue.ts';
+import { keepsBeingAbandoned } from '../../api/stored-plan.ts';
 import { rescueOf } from '../../api/stored-rescue.ts';
 import { mayRetire } from '../../domain/rescue/rescue-step.ts';
 import { isOverlong, isUnderWay, mayCancel } from '../../domain/rescue/rescue.ts';

@@ -1,5 +1,5 @@
 import { toSafekeeperId } from '../../api/fields.ts';
-import { seedEntry } from '../../api/rescue.ts';
+import { seedEntry } from '../../api/seed.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import {
   acceptedLosses,

@@ -4,7 +4,7 @@ import { idEntries, parseIds } from '../../api/cluster-records.ts';
 import { mergePositions } from '../../api/merge-positions.ts';
 import { parseTimelineStatus } from '../../api/parse.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import { needsSeeds } from '../../api/rescue.ts';
+import { needsSeeds } from '../../api/stored-plan.ts';
 import type { BaselineEntry, ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Baseline } from '../../domain/history/baseline.ts';

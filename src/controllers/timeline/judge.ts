@@ -32,7 +32,7 @@ import { learnLostBranches, learnMissingBranchPoint, learnOwedBranchPoint } from
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
 import { judgeWaitingBranch } from './waiting-branch.ts';
-import { isDecidable, needsSeeds, undecidedPlanOf } from '../../api/rescue.ts';
+import { isDecidable, needsSeeds, undecidedPlanOf } from '../../api/stored-plan.ts';
 
 /**
  * A timeline whose members are unknown normally gets a SafekeeperTimeline that reports the problem. In a large cluster, that could make

@@ -1,6 +1,7 @@
 import { CLUSTER_NAMES } from '../../api/names.ts';
 import { readPause } from '../../api/pause.ts';
-import { isDecidable, type RescueEntry } from '../../api/rescue.ts';
+import type { RescueEntry } from '../../api/rescue.ts';
+import { isDecidable } from '../../api/stored-plan.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { hasTwoHistories } from '../../domain/history/baseline.ts';
 import type { Quote } from '../../domain/next-steps/cluster-steps.ts';

@@ -1,8 +1,8 @@
-import { keepsBeingAbandoned } from '../../api/rescue.ts';
+import { keepsBeingAbandoned } from '../../api/stored-plan.ts';
 import { hasTwoHistories } from '../../domain/history/baseline.ts';
 import { labels } from '../../api/names.ts';
 import { nodeOutagesOf } from '../../api/outage-messages.ts';
-import { isDecidable } from '../../api/rescue.ts';
+import { isDecidable } from '../../api/stored-plan.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { Address } from '../../domain/advice.ts';
 import { writeProse } from '../../domain/conditions/prose.ts';

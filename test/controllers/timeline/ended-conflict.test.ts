@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { planEntry } from '../../../src/api/rescue.ts';
+import { planEntry } from '../../../src/api/stored-plan.ts';
 import { learnLostBranches } from '../../../src/controllers/timeline/rescue/lost-branches.ts';
 import { Rescuer } from '../../../src/controllers/timeline/rescue/rescuer.ts';
 import { NO_BRANCH_FACTS } from '../../../src/domain/rescue/branch-facts.ts';

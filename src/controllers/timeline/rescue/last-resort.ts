@@ -1,4 +1,4 @@
-import { keepsBeingAbandoned } from '../../../api/rescue.ts';
+import { keepsBeingAbandoned } from '../../../api/stored-plan.ts';
 import type { Action } from '../../../domain/advice.ts';
 import { formatLsn, type Lsn } from '../../../domain/lsn.ts';
 import { quorumOf, type TimelineVerdict } from '../../../domain/maintenance/timeline-verdict.ts';

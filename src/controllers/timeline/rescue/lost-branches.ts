@@ -1,4 +1,5 @@
-import { earlierPlanOf, type RescueEntry } from '../../../api/rescue.ts';
+import type { RescueEntry } from '../../../api/rescue.ts';
+import { earlierPlanOf } from '../../../api/stored-plan.ts';
 import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';

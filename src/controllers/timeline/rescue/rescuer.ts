@@ -1,5 +1,6 @@
 import { annotations } from '../../../api/names.ts';
-import { earlierPlanOf, planEntry, type RescueEntry, toCount } from '../../../api/rescue.ts';
+import type { RescueEntry } from '../../../api/rescue.ts';
+import { earlierPlanOf, planEntry, toCount } from '../../../api/stored-plan.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import type { Logger } from '../../../base/log.ts';
 import { knowsWal } from '../../../domain/history/baseline.ts';
