@@ -63,7 +63,7 @@ async function joinHistories(site: Site, isWatched: boolean) {
   return branch;
 }
 
-/** The advised branch has to have every row of the first history. */
+/** The advised branch has to have every row of the first history, and to survive a crash of the pageserver once it is called safe. */
 function history(isWatched: boolean): History {
   return {
     isRescue: true,
@@ -89,6 +89,13 @@ function history(isWatched: boolean): History {
       const first = new Branch(neon, 'first', request.new_timeline_id, branch.rows);
       for (const row of branch.possibleRows) first.possibleRows.add(row);
       site.branches.splice(1, 1, first);
+
+      // The retired parent has no replica from which a pageserver could read the WAL up to the branch point again.
+      await first.start();
+      await first.commits();
+      await site.untilWhole();
+      await neon.killPageserver();
+      await neon.startPageserver();
     },
   };
 }

@@ -20,6 +20,7 @@ import { type CurrentObjects, findStaleInput } from './stale-input.ts';
 import { RecoveryTask, type TaskOrder } from '../recoveries/recovery-task.ts';
 import { sourceOf } from '../recoveries/replica-reads.ts';
 import { Rescuer } from './rescue/rescuer.ts';
+import { uploadForBranches } from './rescue/retired-parent.ts';
 import { showsRecovery } from './status.ts';
 import {
   type Acted,
@@ -88,9 +89,12 @@ export class Executor {
    * That plan is also used in the phase of a rescue in which the remaining replica (the survivor) is copied to the other members.
    */
   async act(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
-    const rescued = await this.rescuer.advance(observed, decision, signal);
-    if (rescued !== undefined) return rescued;
-    return await this.rescuer.offer(observed, decision, await this.actAsPlanned(observed, decision, signal), signal);
+    const acted =
+      (await this.rescuer.advance(observed, decision, signal)) ??
+      (await this.rescuer.offer(observed, decision, await this.actAsPlanned(observed, decision, signal), signal));
+    if (acted.rescuing?.retired !== undefined && this.veto('Rescue', observed) === undefined)
+      await uploadForBranches(observed, this.options.log, signal);
+    return acted;
   }
 
   private async actAsPlanned(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {

@@ -13,7 +13,7 @@ import { findBad, repairTarget } from '../../domain/replicas/repair.ts';
 import { mayServe, type Replica } from '../../domain/replicas/replica-state.ts';
 import { learnPositions, learnMemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { cut } from '../../api/bounds.ts';
-import type { TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
+import { isRetired, type TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
 import { soundEnd } from '../../domain/history/history.ts';
@@ -26,6 +26,7 @@ import { outcomeOf } from './outcome.ts';
 import { judgeUpload } from './pageserver-upload.ts';
 import { isRepairForbidden, judgeRepair } from './repair-outcome.ts';
 import { RECHECK_MS } from '../../domain/recovery/recovery-rules.ts';
+import { judgeRetiredParent, recheckExposedBranches } from './rescue/retired-parent.ts';
 import { awaitsAncestry, tellBranches } from './rescue/ancestry.ts';
 import { judgeDoubt } from './rescue/doubted-branch.ts';
 import { learnLostBranches, learnMissingBranchPoint, learnOwedBranchPoint } from './rescue/lost-branches.ts';
@@ -84,6 +85,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
     gone: rescuing?.stage && observed.rescue?.absent,
   };
   record.judge(verdict, observed.readAtMs);
+  if (outcome.kind === 'Retired' && !isRetired(previous)) recheckExposedBranches(observed);
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
 }
 
@@ -163,12 +165,12 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 /**
  * A timeline with healthy replicas can still have a problem with its pageserver. This function reports that problem in place of `outcome`,
  * in two cases:
- * - Some WAL exists only in the pageserver's memory. If the pageserver crashed, the replicas could not send that WAL again.
+ * - Some WAL of the timeline, or of a retired ancestor, exists only in the pageserver's memory. If the pageserver crashed, the replicas could not send that WAL again.
  * - The pageserver needs more WAL for a branch. The replicas have that WAL but do not send it, having forgotten that it is committed.
  */
 function checkPageserver(observed: Observed, outcome: Outcome): Outcome {
   if (outcome.kind !== 'Settled') return outcome;
-  return judgeUpload(observed) ?? judgeWaitingBranch(observed) ?? outcome;
+  return judgeUpload(observed) ?? judgeRetiredParent(observed) ?? judgeWaitingBranch(observed) ?? outcome;
 }
 
 /**

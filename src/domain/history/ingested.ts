@@ -99,6 +99,11 @@ export function branchesAfterCommit(logs: readonly Log[], { branches = [], uploa
   );
 }
 
+/** The branches that begin in WAL which every shard has read, but which is not uploaded yet. */
+export function branchesInMemory({ branches = [], uploadedLsn, lowestLsn }: Ingested): BranchPoint[] {
+  return branches.filter(({ lsn }) => lsn > (uploadedLsn ?? lsn) && lsn <= lowestLsn);
+}
+
 /** Whether the pageserver is proven to have other WAL than this log. */
 export function differsFromPageserver({ sharedCommit }: Log): boolean {
   return sharedCommit?.continuity === 'No';

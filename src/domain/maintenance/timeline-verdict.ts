@@ -144,3 +144,7 @@ export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: S
 export function quorumOf(verdict: TimelineVerdict | undefined) {
   return verdict?.conditions.find(({ type }) => type === 'QuorumIntact')?.status;
 }
+
+export function isRetired(verdict: TimelineVerdict | undefined): boolean {
+  return verdict?.conditions.some(({ reason }) => reason === 'Retired') === true;
+}

@@ -1,4 +1,4 @@
-import { type Advice, DELETE_REPLICA, MENTIONS } from '../advice.ts';
+import { type Action, type Advice, DELETE_REPLICA, MENTIONS } from '../advice.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { type AccessCause, restoreAccess } from './access-steps.ts';
 import type { Alternative } from './way.ts';
@@ -59,6 +59,8 @@ interface Causes {
   CommitForgotten: object;
   /** The replicas were created anew at some LSN, and part of the WAL before that LSN exists only in the pageserver's memory. */
   NotUploaded: object;
+  /** A branch begins in WAL of a retired timeline that exists only in the pageserver's memory. `detach` ends that dependency. */
+  ParentNotUploaded: { readonly detach: Action };
   /** `selector` finds the objects that the operator made for a cluster which no longer exists. */
   ClusterGone: { readonly selector: string };
 }
@@ -77,7 +79,7 @@ const FINISH = 'Finish or repeat the membership change';
 
 /**
  * A branch is in doubt if it may depend on WAL that its ancestor (the parent timeline) has lost. This type says what causes the doubt:
- * - `UnseenAncestor`: no safekeeper has the ancestor.
+ * - `UnseenAncestor`: the ancestor is retired, or no safekeeper has it.
  * - `Compute`: the ancestor's compute may have sent the lost WAL again, but nothing proves that it has.
  * - `Shards`: the ancestor was given up, and its pageserver shards may have read different histories of WAL.
  * - `Fork`: the ancestor has had two different histories of WAL.
@@ -160,6 +162,10 @@ const WORK: { readonly [Kind in keyof Causes]: (cause: Causes[Kind]) => Advice }
   }),
   NotUploaded: () => ({
     text: 'Keep the pageserver running. Connect to a compute of this timeline, starting one if none runs, and run "SELECT txid_current()". The pageserver then uploads the WAL by itself, by default within ten minutes',
+  }),
+  ParentNotUploaded: ({ detach }) => ({
+    text: "Keep the pageserver running, and commit nothing important on this timeline yet. The operator makes the pageserver upload the WAL, which normally takes less than a minute. If it takes longer, the WAL may change no data, and a pageserver never uploads such WAL. In that case detach the branch from its parent, which copies the parent's data into the branch",
+    action: detach,
   }),
   ClusterGone: ({ selector }) => ({
     text: 'This command deletes those SafekeeperTimeline objects, but no timeline in Neon',

@@ -130,6 +130,11 @@ export class Pageserver {
     this.ancestors.set(timeline, [ancestor, memory, authors[memory]]);
   }
 
+  /** Copies the ancestor's data into the branch, which then has no ancestor. */
+  detach(timeline: Timeline): void {
+    this.ancestors.delete(timeline);
+  }
+
   /** The timeline and its ancestors. */
   lineOf(timeline: Timeline): Timeline[] {
     const [ancestor] = this.ancestors.get(timeline) ?? [];

@@ -183,6 +183,14 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
     perform: ({ neon }, { timeline }) => neon.startCompute(timeline!),
   },
+  'detaches the branch': {
+    words: /detach the branch from its parent/,
+    applies: ({ pageserver }, { timeline }) => timeline !== undefined && !pageserver!.cannotServe(timeline),
+    async perform(world, { timeline }) {
+      await world.pass(60);
+      if (!world.resources.saysSafe && !world.pageserver!.cannotServe(timeline!)) world.pageserver!.detach(timeline!);
+    },
+  },
   'waits for the upload': {
     words: /The pageserver then uploads the WAL by itself/,
     applies: (_world, { timeline }) => timeline?.compute !== undefined,

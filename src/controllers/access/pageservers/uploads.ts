@@ -32,7 +32,7 @@ const SHARED_MS = 2_000;
 const TENANTS_MAX = 10_000;
 
 /**
- * Does the only two things that the operator ever changes on a pageserver, both for a rescue:
+ * Does the only two things that the operator ever changes on a pageserver, both after a timeline has lost its quorum:
  * - It makes the pageserver upload the WAL that is only in the pageserver's memory.
  * - It makes the pageserver forget WAL records that change no data. A pageserver never uploads such records alone.
  */
@@ -61,6 +61,20 @@ export class Uploads {
       if (!(error instanceof Failure)) throw error;
       return false;
     });
+  }
+
+  /**
+   * Makes the pageserver upload the timeline's WAL, at once if it can, and otherwise soon. `position` is the LSN up to which the pageserver
+   * has read. This is for callers that cannot store the tenant's `checkpoint_timeout`, so the setting is shortened only if the short value
+   * can encode the original one.
+   */
+  async hasten(timeline: TenantTimelineId, position: Lsn, signal: AbortSignal): Promise<void> {
+    const { tenantId } = timeline;
+    if ((await this.judgeEmptyRecords(timeline, signal)) !== undefined) return;
+    if (await this.flush(timeline, position, signal)) return;
+    this.watch(tenantId);
+    const own = await this.setting(tenantId, signal);
+    if (!isForced(own) && replacedBy(forcedInPlaceOf(own)) !== undefined) await this.force(tenantId, own, signal);
   }
 
   /** The tenant's current `checkpoint_timeout`, which may be the short one that a rescue sets. Empty if the tenant has none. */

@@ -94,6 +94,16 @@ export function tellBranches(
   return { lostBranches, lostWith };
 }
 
+/** The timeline and its ancestors, the oldest first. */
+export function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContext): TimelineId[] {
+  const line: TimelineId[] = [];
+  for (let next: TimelineId | undefined = timelineId; next !== undefined && line.length < DEPTH_MAX;) {
+    line.unshift(next);
+    next = cluster.pageservers?.positions.ancestorOf({ tenantId, timelineId: next })?.timelineId;
+  }
+  return line;
+}
+
 export function withDescendants(
   { cluster, timeline: { tenantId } }: ReconcileContext,
   branches: readonly TimelineId[],

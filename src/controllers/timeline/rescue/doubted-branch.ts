@@ -2,13 +2,14 @@ import { annotations } from '../../../api/names.ts';
 import type { Outcome } from '../../../domain/conditions/conditions.ts';
 import { formatTenantTimelineId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import type { BranchDoubt } from '../../../domain/next-steps/by-hand.ts';
+import { isRetired } from '../../../domain/maintenance/timeline-verdict.ts';
 import { blocked } from '../../../domain/recovery/plan.ts';
 import { doubtAt, NO_RESCUE, withDoubts, withLost, withoutDoubts } from '../../../domain/rescue/branch-facts.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
 import type { TimelineRecord } from '../../state/record.ts';
 import { annotationOf } from '../decisions.ts';
 import type { ReconcileContext } from '../steps.ts';
-import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
+import { DEPTH_MAX, learnBranchFacts, lineOf, withDescendants } from './ancestry.ts';
 
 // Handles branches *in doubt* ("Branches" in docs/internals/rescue.md). Say that a timeline gave up some WAL, and then wrote new WAL at the
 // same LSNs. A branch that begins at one of those LSNs may be built on the old WAL or on the new. Neon does not say when a branch was
@@ -47,9 +48,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Handles a branch whose ancestor timeline is on no safekeeper. Say that the branch begins at 0/400, but the pageserver has the ancestor's
+ * Handles a branch whose ancestor timeline is retired, or is on no safekeeper. Say that the branch begins at 0/400, but the pageserver has the ancestor's
  * WAL only up to 0/300. If the pageserver does not advance for `CATCH_UP_MS`, the rest may be lost, so the branch is marked as in doubt,
- * for a person to decide. The mark is stored with the branch, because the operator stores nothing for such an ancestor.
+ * for a person to decide. The mark is stored with the branch, because the operator may store nothing for the ancestor.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;
@@ -65,14 +66,15 @@ function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   };
 }
 
-/** Finds an ancestor that the operator does not track, and whose WAL on the pageserver ends before the branch point. */
+/** Finds an ancestor that is retired or not tracked, and whose WAL on the pageserver ends before the branch point. */
 function findShortAncestor({ cluster, timeline }: ReconcileContext): TenantTimelineId | undefined {
   const positions = cluster.pageservers?.positions;
   let point = positions?.ancestorOf(timeline);
   for (let depth = 0; point !== undefined && depth < DEPTH_MAX; depth++) {
     const ancestor = { tenantId: timeline.tenantId, timelineId: point.timelineId };
-    if (cluster.timelines.get(formatTenantTimelineId(ancestor)) !== undefined) break;
-    if ((positions?.ingested(ancestor)?.highestLsn ?? point.lsn) < point.lsn) return ancestor;
+    const record = cluster.timelines.get(formatTenantTimelineId(ancestor));
+    if (record !== undefined && !isRetired(record.verdict)) break;
+    if ((positions?.ingested(ancestor)?.lowestLsn ?? point.lsn) < point.lsn) return ancestor;
     point = positions?.ancestorOf(ancestor);
   }
   return undefined;
@@ -90,7 +92,7 @@ function findDoubt(context: ReconcileContext) {
 
 /**
  * Why a branch is in doubt. The result selects the message in `DOUBTS`:
- * - `UnseenAncestor`: no safekeeper has the branch's ancestor.
+ * - `UnseenAncestor`: the branch's ancestor is retired, or no safekeeper has it.
  * - `Compute`: a rescue made the ancestor usable again, and raised the doubt.
  * - `Shards`: a rescue retired the ancestor, and raised the doubt.
  * - `Fork`: any other reason.
@@ -104,19 +106,9 @@ function kindOfDoubt(owner: TimelineRecord, branch: TimelineId, id: string): Bra
   return owner.verdict?.lostBranches?.rescue === id ? 'Shards' : 'Fork';
 }
 
-/** The timeline and its ancestors, the oldest first. */
-function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContext): TimelineId[] {
-  const line: TimelineId[] = [];
-  for (let next: TimelineId | undefined = timelineId; next !== undefined && line.length < DEPTH_MAX;) {
-    line.unshift(next);
-    next = cluster.pageservers?.positions.ancestorOf({ tenantId, timelineId: next })?.timelineId;
-  }
-  return line;
-}
-
 const DOUBTS: Record<BranchDoubt, string> = {
   UnseenAncestor:
-    'branches off WAL that the pageserver has lost. The operator has not seen the parent timeline on any safekeeper of this cluster.',
+    'branches off WAL that the pageserver has lost. The parent timeline is retired, or the operator has not seen it on any safekeeper of this cluster.',
   Compute:
     "branches off WAL that its parent had lost. The parent's compute has since sent WAL that reaches past the branch point, but the operator could not verify that this WAL is the same as the lost WAL.",
   Shards:
