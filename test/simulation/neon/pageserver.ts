@@ -125,9 +125,8 @@ export class Pageserver {
   }
 
   /** Makes the timeline a branch at the ancestor's position. Its own WAL stays as it is. */
-  branch(timeline: Timeline, ancestor: Timeline): void {
-    const { memory, authors } = this.of(ancestor);
-    this.ancestors.set(timeline, [ancestor, memory, authors[memory]]);
+  branch(timeline: Timeline, ancestor: Timeline, at = this.of(ancestor).memory): void {
+    this.ancestors.set(timeline, [ancestor, at, this.of(ancestor).authors[at]]);
   }
 
   /** Copies the ancestor's data into the branch, which then has no ancestor. */

@@ -1,7 +1,9 @@
 import { annotations } from '../../../src/api/names.ts';
 import { rescueOf } from '../checks/truth.ts';
+import { isMajority } from '../neon/membership.ts';
 import { adopt, type Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
+import { parsePosition } from '../neon/wire.ts';
 import { handOver, needingNewList, updateComputeLists } from '../steps/members.ts';
 import { bringBack } from '../steps/outages.ts';
 import type { World } from '../world.ts';
@@ -233,8 +235,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   'gives up the timeline for a branch': {
     words: /go on in a new branch, which retires this timeline/,
     applies: hasTimeline,
-    perform: (world, { timeline }) =>
-      world.resources.annotate(timeline!, annotations.rescue, `${rescueOf(world, timeline!)?.id} retire`),
+    perform: (world, { timeline }) => goOnInBranch(world, timeline!),
   },
   'keeps the volume': {
     words: /bind a new claim to it/,
@@ -317,4 +318,21 @@ function restartInPlace(world: World, safekeeper: Safekeeper): void {
   safekeeper.stop();
   if (world.protection && world.setup.volume === 'None') safekeeper.disk = new Map();
   world.restartContainer(safekeeper);
+}
+
+/**
+ * Sends the request that the status prints, and starts a compute on the new branch. If the request has no LSN, or the branch could not get
+ * its replicas, the timeline is only retired.
+ */
+function goOnInBranch(world: World, parent: Timeline): void {
+  const { neon, resources, pageserver } = world;
+  const shown = JSON.stringify(resources.objectOf(parent)?.status).replaceAll('\\', '');
+  const [, id, lsn] = /new_timeline_id":"(\w{32})"[^}]*ancestor_start_lsn":"(\w+\/\w+)"/.exec(shown) ?? [];
+  const members = world.placement(world.inService[0]!.id);
+  const isNew = neon.timelines.every((each) => each.id !== id);
+  if (lsn === undefined || !isNew || pageserver!.isDown || !isMajority(members, neon.isReachable))
+    return resources.annotate(parent, annotations.rescue, `${rescueOf(world, parent)?.id} retire`);
+  const branch = Object.assign(neon.createTimeline(members), { id });
+  pageserver!.branch(branch, parent, Math.floor(parsePosition(lsn)));
+  neon.startCompute(branch);
 }
