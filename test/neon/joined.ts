@@ -89,13 +89,7 @@ function history(isWatched: boolean): History {
       const first = new Branch(neon, 'first', request.new_timeline_id, branch.rows);
       for (const row of branch.possibleRows) first.possibleRows.add(row);
       site.branches.splice(1, 1, first);
-
-      // The retired parent has no replica from which a pageserver could read the WAL up to the branch point again.
-      await first.start();
-      await first.commits();
-      await site.untilWhole();
-      await neon.killPageserver();
-      await neon.startPageserver();
+      await site.crashPageserverOnceSafe(first);
     },
   };
 }

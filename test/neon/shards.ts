@@ -101,6 +101,7 @@ async function goOnInBranch(site: Site, request: { new_timeline_id: string }, ro
   const advised = new Branch(neon, 'advised', request.new_timeline_id, main.rows);
   advised.keepOnly(rows);
   site.branches.splice(0, 1, advised);
+  await site.crashPageserverOnceSafe(advised);
 }
 
 const SHARDED = { isRescue: true, needsOperator: true, isHosted: true };

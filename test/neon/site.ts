@@ -135,6 +135,15 @@ export class Site {
     if (this.kubernetes !== undefined) await until('3/3 replicas', () => this.isSaidToBeWhole());
   }
 
+  /** For a new branch of a retired timeline, which has no replica from which a pageserver could read the WAL up to the branch point again. */
+  async crashPageserverOnceSafe(branch: Branch): Promise<void> {
+    await branch.start();
+    await branch.commits();
+    await this.untilWhole();
+    await this.neon.killPageserver();
+    await this.neon.startPageserver();
+  }
+
   /** Every compute is killed. A new one has every acknowledged row and commits, and the status is true. */
   async judge(): Promise<Verdict> {
     const down: string[] = [];
