@@ -165,7 +165,8 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
 /**
  * A timeline with healthy replicas can still have a problem with its pageserver. This function reports that problem in place of `outcome`,
  * in two cases:
- * - Some WAL of the timeline, or of a retired ancestor, exists only in the pageserver's memory. If the pageserver crashed, the replicas could not send that WAL again.
+ * - Some WAL of the timeline, or of a retired ancestor, exists only in the pageserver's memory. If the pageserver crashed, the replicas
+ *   could not send that WAL again.
  * - The pageserver needs more WAL for a branch. The replicas have that WAL but do not send it, having forgotten that it is committed.
  */
 function checkPageserver(observed: Observed, outcome: Outcome): Outcome {

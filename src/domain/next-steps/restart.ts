@@ -75,7 +75,7 @@ export function restartAll({ refusalOfAll }: Deadlock): Advice | undefined {
   return isPassing ? undefined : followedBy(`Restarting all pods together would end this wait, but ${message}`, advice);
 }
 
-/** Whether the pod must not be restarted because that would delete its data, and no step of a person can end that refusal. */
+/** Whether the pod must not be restarted because that would delete its data, and no change of a setting can end that refusal. */
 export function hasToKeepData(refusals: readonly Refusal[]): boolean {
   return refusals.some(({ reason }) => reason === 'DiskNeeded' || reason === 'RefillFailed');
 }

@@ -48,9 +48,9 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
 }
 
 /**
- * Handles a branch whose ancestor timeline is retired, or is on no safekeeper. Say that the branch begins at 0/400, but the pageserver has the ancestor's
- * WAL only up to 0/300. If the pageserver does not advance for `CATCH_UP_MS`, the rest may be lost, so the branch is marked as in doubt,
- * for a person to decide. The mark is stored with the branch, because the operator may store nothing for the ancestor.
+ * Handles a branch whose ancestor timeline is retired, or is on no safekeeper. Say that the branch begins at 0/400, but the pageserver has
+ * the ancestor's WAL only up to 0/300. If the pageserver does not advance for `CATCH_UP_MS`, the rest may be lost, so the branch is marked
+ * as in doubt, for a person to decide. The mark is stored with the branch, because the operator may store nothing for the ancestor.
  */
 function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
   const { cluster, record, timeline, clock } = context;
