@@ -22,7 +22,6 @@ import {
   isUnderWay,
   rescueOf,
   revenantsOf,
-  showsRollback,
 } from './truth.ts';
 
 /** WAL files are read in every sixth round, and what is missing is read again. */
@@ -288,8 +287,7 @@ export class Reports {
       .filter(neon.isReachable)
       .map((peer) => neon.safekeeper(peer).replica(timeline)?.horizon ?? 0);
     return (
-      !horizons.some((horizon) => showsRollback(timeline, horizon, replica.log)) &&
-      !exposes(this.knowledge.of(timeline).commits.read, id, replica.log)
+      replica.log.end >= Math.max(0, ...horizons) && !exposes(this.knowledge.of(timeline).commits.read, id, replica.log)
     );
   }
 }

@@ -18,7 +18,6 @@ import {
   isGoneForGood,
   isUnderWay,
   rescueOf,
-  showsRollback,
 } from './truth.ts';
 import { parsePosition } from '../neon/wire.ts';
 
@@ -192,12 +191,11 @@ export class Safety {
       const replicas = heard.flatMap((peer) => (timeline.members.includes(peer.id) && peer.replica(timeline)) || []);
       const isListed = replicas.length > 0 && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S);
       const isBlindCopy = replica !== undefined && this.blindCopies.delete(replica.log);
+      // A horizon in WAL that a rescue has given up lies after the end of healthy replicas too, so it shows no rollback.
+      const passes = (horizon: number, own: Log) => horizon > own.end && horizon <= timeline.acknowledged.end;
       const isShown = (own: Log) =>
         exposes(knowledge.commitsKnownTo('restore', timeline), id, own) ||
-        replicas.some(
-          ({ horizon, log }) =>
-            (showsRollback(timeline, horizon, own) && !isBlindCopy) || (own.end === 0 && log.end > 0),
-        );
+        replicas.some(({ horizon, log }) => (passes(horizon, own) && !isBlindCopy) || (own.end === 0 && log.end > 0));
       const assuming = {
         'No vote without history': !this.ordered.has(disk),
         'A timeline was seen': isListed || (world.protection !== undefined && knowledge.of(timeline).exists),

@@ -1,6 +1,6 @@
 import { isMadeByInventory } from '../../../src/api/names.ts';
 import type { RescueEntry } from '../../../src/api/rescue.ts';
-import { compareLogs, type Log } from '../neon/log.ts';
+import { compareLogs } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Replica } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -20,14 +20,6 @@ export function hasGoneBack(world: World, timeline: Timeline, id: number): boole
   // Only a pageserver has what lies before the start of a log.
   if (!world.pageserver && (log.history[0]?.start ?? 0) > 0) return true;
   return !world.isIntact(timeline, id) || world.neon.safekeeper(id).isRolledBack(timeline);
-}
-
-/**
- * Whether a peer's horizon shows that this log has lost WAL. A horizon in WAL that a rescue has given up lies after the end of healthy
- * replicas too, so it shows nothing.
- */
-export function showsRollback({ acknowledged }: Timeline, horizon: number, log: Log): boolean {
-  return horizon > log.end && horizon <= acknowledged.end;
 }
 
 /** Members that respond, and have all that they have ever promised. */
