@@ -330,7 +330,9 @@ function goOnInBranch(world: World, parent: Timeline): void {
   const [, id, lsn] = /new_timeline_id":"(\w{32})"[^}]*ancestor_start_lsn":"(\w+\/\w+)"/.exec(shown) ?? [];
   const members = world.placement(world.inService[0]!.id);
   const isNew = neon.timelines.every((each) => each.id !== id);
-  if (lsn === undefined || !isNew || pageserver!.isDown || !isMajority(members, neon.isReachable))
+  // checks/shards.ts already judges the advice of a branch whose shards would differ, and knows when the operator could have noticed.
+  const isMixed = lsn !== undefined && pageserver!.isSharded && !pageserver!.doShardsAgree(parent, parsePosition(lsn));
+  if (lsn === undefined || isMixed || !isNew || pageserver!.isDown || !isMajority(members, neon.isReachable))
     return resources.annotate(parent, annotations.rescue, `${rescueOf(world, parent)?.id} retire`);
   const branch = Object.assign(neon.createTimeline(members), { id });
   pageserver!.branch(branch, parent, Math.floor(parsePosition(lsn)));
