@@ -68,6 +68,8 @@ test.each([
       if (when === 'after') await retire(it);
       const branch = await createBranch(it);
       if (when === 'before') await retire(it);
+      const position = it.pageserver.of(it.timelines[0]!);
+      expect(await it.world.within(60, () => position.uploaded === position.memory)).toBe(true);
       await untilSafe(it);
       it.pageserver.crash();
       await it.world.pass(60);
@@ -75,6 +77,21 @@ test.each([
       expect(it.pageserver.checkpointTimeout).toBe('9m');
     }),
 );
+
+test('a branch of a retired timeline gets no upload while that timeline is paused', () =>
+  hour({ ...REFUSED, flushesOnRequest: true }, async (it) => {
+    const { world, pageserver } = it;
+    const [parent] = it.timelines as [Timeline];
+    const isUploaded = () => pageserver.of(parent).uploaded === pageserver.of(parent).memory;
+    await refuseRescue(it);
+    await retire(it);
+    world.resources.editObject(parent, { paused: true });
+    const branch = await createBranch(it);
+    expect(await world.within(90, isUploaded)).toBe(false);
+    expect(stateOf(it, branch)).toBe('PageserverHasLastCopy');
+    world.resources.editObject(parent, { paused: false });
+    expect(await world.within(5, isUploaded)).toBe(true);
+  }));
 
 test('a branch is not safe while the upload cannot be forced, nor after the crash that breaks it', () =>
   hour({ ...REFUSED, flushesOnRequest: false }, async (it) => {

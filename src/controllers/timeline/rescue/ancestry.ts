@@ -121,18 +121,19 @@ export function withDescendants(
  * Stores new `BranchFacts` for the timeline `owner`. They list the branches whose branch point is lost, and the branches in doubt. Requests
  * a reconcile of each branch whose entry in those lists has changed, except for the timeline that is being reconciled now.
  */
-export function learnBranchFacts(
-  { cluster, timeline, clock }: ReconcileContext,
-  owner: TimelineRecord,
-  facts: BranchFacts,
-): void {
+export function learnBranchFacts(context: ReconcileContext, owner: TimelineRecord, facts: BranchFacts): void {
   const known = owner.branches;
   owner.learn({ branches: facts });
   for (const timelineId of [known, facts].flatMap(({ lost, doubted }) => [...lost.keys(), ...doubted.keys()])) {
     const stateIn = ({ lost, doubted }: BranchFacts) => lost.has(timelineId) || doubted.get(timelineId);
-    if (stateIn(known) === stateIn(facts) || timelineId === timeline.timelineId) continue;
-    const branch = cluster.timelines.get(formatTenantTimelineId({ tenantId: timeline.tenantId, timelineId }));
-    branch?.invalidateVerdict(clock.monotonicMs());
-    if (branch !== undefined) cluster.enqueue(branch, 'user');
+    if (stateIn(known) === stateIn(facts) || timelineId === context.timeline.timelineId) continue;
+    recheckBranch(context, timelineId);
   }
+}
+
+/** Requests a reconcile of another timeline of the tenant. Until then, that timeline does not count as safe. */
+export function recheckBranch({ cluster, timeline, clock }: ReconcileContext, timelineId: TimelineId): void {
+  const branch = cluster.timelines.get(formatTenantTimelineId({ tenantId: timeline.tenantId, timelineId }));
+  branch?.invalidateVerdict(clock.monotonicMs());
+  if (branch !== undefined) cluster.enqueue(branch, 'user');
 }

@@ -8,7 +8,7 @@ import { isRetired } from '../../../domain/maintenance/timeline-verdict.ts';
 import { blocked } from '../../../domain/recovery/plan.ts';
 import { causeOfLoss } from '../../../domain/rescue/branch-facts.ts';
 import { correlation, type Observed, type ReconcileContext } from '../steps.ts';
-import { lineOf, withDescendants } from './ancestry.ts';
+import { lineOf, recheckBranch, withDescendants } from './ancestry.ts';
 import { toPageserver } from './last-resort.ts';
 
 // A branch reads its parent's data up to the branch point. After a crash, the pageserver normally reads the parent's last WAL from the
@@ -27,13 +27,8 @@ function exposedBranches({ cluster }: ReconcileContext, parent: ReconcileContext
  * break them. So their statuses count as unknown until they have been reconciled.
  */
 export function recheckExposedBranches(context: ReconcileContext): void {
-  const { cluster, record, timeline, clock } = context;
-  const ids = exposedBranches(context, record).map(({ timelineId }) => timelineId);
-  for (const timelineId of withDescendants(context, ids)) {
-    const branch = cluster.timelines.get(formatTenantTimelineId({ tenantId: timeline.tenantId, timelineId }));
-    branch?.invalidateVerdict(clock.monotonicMs());
-    if (branch !== undefined) cluster.enqueue(branch, 'user');
-  }
+  const ids = exposedBranches(context, context.record).map(({ timelineId }) => timelineId);
+  for (const timelineId of withDescendants(context, ids)) recheckBranch(context, timelineId);
 }
 
 /**
@@ -74,7 +69,6 @@ export function judgeRetiredParent(context: ReconcileContext): Outcome | undefin
     if (parent === undefined || !isRetired(parent.verdict)) continue;
     const isExposed = () => exposedBranches(context, parent).some(({ timelineId }) => timelineId === branch);
     if (!isExposed()) continue;
-    cluster.enqueue(parent, 'user');
     // The safekeepers' statuses would show neither an upload nor a crash of the pageserver. So ask the pageserver again.
     positions?.read(timeline, () => !isExposed() && cluster.enqueue(record, 'user'));
     const subject = branch === timeline.timelineId ? 'This timeline' : `This timeline's ancestor ${branch}`;
