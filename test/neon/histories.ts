@@ -14,6 +14,7 @@ import { SHARD_HISTORIES } from './shards.ts';
 import { JOINED_HISTORIES } from './joined.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
 import { STUCK_PAGESERVER_HISTORIES } from './stuck-pageserver.ts';
+import { UNKNOWN_PARENT_HISTORIES } from './unknown-parent.ts';
 
 export interface History extends SiteOptions {
   /** With the operator; by default `Protected`. */
@@ -460,5 +461,6 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   ...ONE_NODE_HISTORIES,
   ...ROLLBACK_HISTORIES,
   ...LAST_COPY_HISTORIES,
+  ...UNKNOWN_PARENT_HISTORIES,
   ...STUCK_PAGESERVER_HISTORIES,
 };

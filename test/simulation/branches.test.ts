@@ -294,6 +294,24 @@ test('a branch is not retired because a crashed pageserver has lacked it while t
     await answer(it, sound.timeline, 'keep-branch');
   }));
 
+test.each([true, false])(
+  'a branch of an ancestor that no safekeeper has survives a crash (upload on request: %s)',
+  (flushesOnRequest) =>
+    hour({ ...ONE, flushesOnRequest }, async (it) => {
+      const { world, pageserver } = it;
+      await it.stopComputes();
+      const ancestor = branchOf(it, mainOf(it)).timeline;
+      const position = Object.assign(pageserver.of(ancestor), { memory: 50 });
+      const branch = branchOf(it, ancestor);
+      branch.start();
+      await until(it, () => world.resources.saysSafe && world.resources.status.timelines?.redundant === 2);
+      expect(position.uploaded).toBe(50);
+      pageserver.crash();
+      await world.pass(60);
+      expect([pageserver.cannotServe(branch.timeline), pageserver.checkpointTimeout]).toEqual([false, '9m']);
+    }),
+);
+
 test.each(['retire', 'keep-branch'] as const)('a branch of a lost ancestor that no safekeeper has listed: %s', (word) =>
   hour(ONE, async (it) => {
     const { world, pageserver } = it;
@@ -301,10 +319,8 @@ test.each(['retire', 'keep-branch'] as const)('a branch of a lost ancestor that 
     const ancestor = branchOf(it, mainOf(it)).timeline;
     const position = Object.assign(pageserver.of(ancestor), { memory: 50 });
     const branch = branchOf(it, ancestor);
-    branch.start();
-    await world.pass(320);
-    expect(world.resources.saysSafe).toBe(true);
     pageserver.crash();
+    branch.start();
     expect(await world.within(375, () => !world.resources.saysSafe)).toBe(true);
     await until(it, () => world.resources.describe(branch.timeline).includes('WAL that the pageserver has lost'));
     // That may be the WAL of a new compute.

@@ -241,6 +241,7 @@ const COMPLICATIONS: Readonly<Record<string, Complication>> = {
     steps: () => ['joinAfterLag', 'calm'],
   },
   quickFlush: { chance: 0.75, suits: hasPageserver, setup: () => ({ flushesOnRequest: true }) },
+  tidyPerson: { chance: 0.4, suits: hasPageserver, setup: () => ({ tidiesUp: true }) },
 };
 
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];

@@ -17,6 +17,7 @@ import {
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
 import type { Pageserver } from './neon/pageserver.ts';
+import type { Timeline } from './neon/timeline.ts';
 import { Person } from './person/person.ts';
 import { PLAIN_SETUP, type Setup } from './setup.ts';
 import type { Action, Target } from './steps/action.ts';
@@ -45,6 +46,7 @@ const REPAIR_PAUSE_S = 300;
 const NEW_MEMBER_S = 30;
 /** Until the operator has restarted every pod to give it `restore`. */
 const ADOPTION_S = 120;
+const SETTING_S = 40;
 const PAUSE_MAX_S = 45;
 /** Until a dead node is NotReady, and the delay for its volume has passed. */
 const NEW_VOLUME_S = 100;
@@ -194,13 +196,22 @@ class Game {
     const before = new Map(timelines.map((each) => [each, each.acknowledged.end]));
     const stuck = () =>
       timelines.filter((each) => pageserver.shardsOf(each).some(({ memory }) => memory <= before.get(each)!));
+    const isBroken = (each: Timeline) => pageserver.cannotServe(each) && !pageserver.awaitsAncestor(each);
+    const sound = timelines.filter((each) => !isBroken(each));
     pageserver.crash();
     for (const timeline of timelines) neon.startCompute(timeline);
     this.tell('the pageserver crashes, and new computes start');
     await world.within(30, () => stuck().length === 0);
     // The pageserver also has to catch up where no compute was started.
     if (timelines.length === 0) await world.pass(1);
+    // A rescue puts the tenant's setting back when it ends. After an upload for a retired timeline's branch, that takes half a minute.
+    if (pageserver.checkpointTimeout !== '9m' && neon.timelines.some(({ isGivenUp }) => isGivenUp))
+      await world.pass(SETTING_S);
     referee.checkRescues();
+    const broken = sound.filter(isBroken);
+    referee.findings.add(
+      broken.map(({ name }) => ({ kind: 'a crash of the pageserver breaks a safe branch', detail: name })),
+    );
     referee.findings.add(stuck().map(({ name }) => ({ kind: 'a safe timeline does not go on', detail: name })));
     // So long an untrue "Safe" has to last, to be one.
     if (neon.liveTimelines.some((each) => pageserver.cannotServe(each) && !each.isGivenUp))

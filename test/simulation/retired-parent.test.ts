@@ -114,6 +114,29 @@ test('a branch is not safe while the upload cannot be forced, nor after the cras
     expect(stateOf(it, branch)).toBe('BranchInDoubt');
   }));
 
+test('a branch stops being safe when the object of its lost parent is deleted', () =>
+  hour({ ...REFUSED, flushesOnRequest: false }, async (it) => {
+    const { world, pageserver } = it;
+    const [parent] = it.timelines as [Timeline];
+    await refuseRescue(it);
+    pageserver.checkpointTimeout = '600500ms';
+    const branch = await createBranch(it);
+    for (const each of world.inService) {
+      each.lose(parent);
+      world.restartContainer(each);
+    }
+    await world.pass(40);
+    expect([stateOf(it, parent), stateOf(it, branch)]).toEqual(['AllReplicasLost', 'AllReplicasPresent']);
+    parent.isGivenUp = true;
+    world.resources.deleteObject(parent);
+    expect(await world.within(60, () => world.resources.saysSafe)).toBe(false);
+    expect(world.resources.describe(branch)).toContain('No safekeeper of this cluster has that parent');
+
+    pageserver.checkpointTimeout = '9m';
+    await untilSafe(it);
+    await world.pass(60);
+  }));
+
 test('a branch that begins in WAL without data is safe once it is detached', () =>
   hour({ ...REFUSED, flushesOnRequest: false }, async (it) => {
     const { world, pageserver } = it;

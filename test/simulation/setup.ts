@@ -71,6 +71,8 @@ export interface Setup extends NeonOptions {
   readonly volume: 'Claim' | 'EmptyDir' | 'None';
   /** The person also does what `check` says. */
   readonly heedsCheck: boolean;
+  /** Having created the advised branch, the person deletes the retired timeline's object, if no replica would bring it back. */
+  readonly tidiesUp: boolean;
   /** At the end Neon is wiped on purpose, and installed again with the same ids. */
   readonly startsOver: boolean;
   /** See limits.ts. */
@@ -114,6 +116,7 @@ export const PLAIN_SETUP: Setup = {
   cordonsStay: false,
   volume: 'Claim',
   heedsCheck: false,
+  tidiesUp: false,
   startsOver: false,
   tinyLimits: false,
   brokerMs: 0,

@@ -13,6 +13,7 @@ import type { TimelineRecord } from '../state/record.ts';
 import { parseBaseline } from '../state/stored-facts.ts';
 import { splitTimelineKey, timelineIdOf } from '../state/timeline-keys.ts';
 import { withOldDecisions } from './decisions.ts';
+import { recheckExposedBranches } from './rescue/retired-parent.ts';
 import type { ReconcileContext } from './steps.ts';
 
 /**
@@ -26,7 +27,7 @@ export function contextOf(
   objects: readonly SafekeeperTimeline[],
   clock: Clock,
 ): ReconcileContext | undefined {
-  const record = recordOf(splitTimelineKey(key).name, cluster, objects);
+  const record = recordOf(splitTimelineKey(key).name, cluster, objects, clock);
   if (record === undefined) return undefined;
   const [object] = objects;
   const parsed = object === undefined ? undefined : parseTimelineSpec(object);
@@ -75,6 +76,7 @@ function recordOf(
   name: string,
   cluster: ClusterRuntime,
   objects: readonly SafekeeperTimeline[],
+  clock: Clock,
 ): TimelineRecord | undefined {
   const { timelines } = cluster;
   const [object] = objects;
@@ -84,6 +86,7 @@ function recordOf(
     const isDeleted = !objects.some(({ metadata }) => metadata.uid === shownBy);
     cluster.abandon(known, isDeleted ? 'the resource is gone' : 'a user has made another object for the timeline');
     if (isDeleted) timelines.accept(known);
+    if (timelines.get(name) === undefined) recheckExposedBranches({ cluster, timeline: known.name, clock });
   }
   const id = object === undefined ? undefined : timelineIdOf(object);
   if (object === undefined || id === undefined) return timelines.get(name);

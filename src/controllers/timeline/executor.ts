@@ -92,8 +92,7 @@ export class Executor {
     const acted =
       (await this.rescuer.advance(observed, decision, signal)) ??
       (await this.rescuer.offer(observed, decision, await this.actAsPlanned(observed, decision, signal), signal));
-    if (acted.rescuing?.retired !== undefined && this.veto('Rescue', observed) === undefined)
-      await uploadForBranches(observed, this.options.log, signal);
+    if (this.veto('Rescue', observed) === undefined) await uploadForBranches(observed, acted, this.options.log, signal);
     return acted;
   }
 

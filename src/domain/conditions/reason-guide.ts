@@ -115,8 +115,8 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     more: prose`A safekeeper sends the pageserver only WAL that it knows to be committed, and saves its commit position only every five minutes. After a power failure, the pageserver has to read the last WAL again, but the safekeepers may have forgotten that this WAL is committed. A compute’s election tells them the commit position. You can stop the compute as soon as it runs.`,
   },
   PageserverHasLastCopy: {
-    todo: 'Keep the pageserver running. Write to the timeline once, unless the message names a retired parent.',
-    more: prose`If the message names a retired parent, see ${link('Branches of a retired timeline', 'lost-timelines.md#branches-of-a-retired-timeline')}. Otherwise, all replicas were lost, and a compute or a rescue has created them again at the pageserver’s position. The pageserver has not uploaded the WAL before that position to remote storage yet. The pageserver uploads within the tenant’s ${code('checkpoint_timeout')}, ten minutes by default, but only if some WAL since its last upload changes data. ${code('SELECT txid_current()')} writes such WAL, and changes no table. The operator notices the upload within a minute.`,
+    todo: 'Keep the pageserver running. Write to the timeline once, unless the message names a parent timeline.',
+    more: prose`If the message names a parent timeline, see ${link('Branches of a retired timeline', 'lost-timelines.md#branches-of-a-retired-timeline')}. Otherwise, all replicas were lost, and a compute or a rescue has created them again at the pageserver’s position. The pageserver has not uploaded the WAL before that position to remote storage yet. The pageserver uploads within the tenant’s ${code('checkpoint_timeout')}, ten minutes by default, but only if some WAL since its last upload changes data. ${code('SELECT txid_current()')} writes such WAL, and changes no table. The operator notices the upload within a minute.`,
   },
   ReplicaHollow: {
     todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute is sending the missing WAL.`,

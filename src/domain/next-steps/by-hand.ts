@@ -59,7 +59,7 @@ interface Causes {
   CommitForgotten: object;
   /** The replicas were created anew at some LSN, and part of the WAL before that LSN exists only in the pageserver's memory. */
   NotUploaded: object;
-  /** A branch begins in WAL of a retired timeline that exists only in the pageserver's memory. `detach` ends that dependency. */
+  /** A branch begins in WAL that only the pageserver's memory has, of a retired or unknown parent. `detach` ends that dependency. */
   ParentNotUploaded: { readonly detach: Action };
   /** `selector` finds the objects that the operator made for a cluster which no longer exists. */
   ClusterGone: { readonly selector: string };

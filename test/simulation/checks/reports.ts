@@ -79,7 +79,9 @@ export class Reports {
     if (knowledge.watched('protected in vain', isOverrated) > PROOF_S)
       yield { kind: '"Protected" is untrue', detail: JSON.stringify(world.protection?.obstacles) };
 
-    const isBranchReported = resources.status.state === 'BranchWaitsForWal' && hasStarvedBranch(world);
+    const isBranchReported =
+      (resources.status.state === 'BranchWaitsForWal' && hasStarvedBranch(world)) ||
+      (resources.status.state === 'PageserverHasLastCopy' && world.pageserver?.hasOrphanInMemory === true);
     const isCalm =
       knowledge.watched(
         'calm',

@@ -108,8 +108,9 @@ export class RescueChecks {
           kind: isLastResort(world, timeline) ? 'a rescue ends in its last resort' : 'a sound timeline is retired',
           detail: resources.describe(timeline),
         };
-      timeline.isGivenUp = isRetired;
-      const isClaimed = resources.saysSafe && !isRetired && !pageserver.isDown && !pageserver.takesNoWal;
+      const isTidiedAway = timeline.isGivenUp && resources.acceptedAtMs.has(timeline) && !resources.objectOf(timeline);
+      timeline.isGivenUp = isRetired || isTidiedAway;
+      const isClaimed = resources.saysSafe && !timeline.isGivenUp && !pageserver.isDown && !pageserver.takesNoWal;
       const isSeen = (each: Timeline) =>
         knowledge.of(each).exists || world.inService.some(({ disk }) => disk.has(each));
       // Only the pageserver shows an ancestor that no safekeeper has.

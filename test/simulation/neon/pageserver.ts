@@ -167,6 +167,13 @@ export class Pageserver {
     return !ancestor.hasEverForked && 2 * having.length > ancestor.members.length && !this.starvesBranch(ancestor);
   }
 
+  /** Whether a branch begins in WAL that is not uploaded, of a parent that no safekeeper has. */
+  get hasOrphanInMemory(): boolean {
+    return [...this.ancestors.values()].some(
+      ([parent, at]) => this.neon.holdersOf(parent).length === 0 && at > this.of(parent).uploaded,
+    );
+  }
+
   /** Whether a branch begins in WAL that it lacks, and that a replica has, but none knows to be committed. */
   starvesBranch(timeline: Timeline): boolean {
     const replicas = timeline.members.flatMap((id) => this.neon.safekeeper(id).replica(timeline) ?? []);
@@ -246,6 +253,8 @@ export class Pageserver {
     const tenant = `/v1/tenant/${tenantId}`;
     const shard = Number(sent.includes('-0102'));
     const path = sent.replace(/-0[01]02/, '');
+    const named = () =>
+      [...this.neon.timelines, ...this.ancestors.keys()].find(({ id }) => id === path.split('/').at(-2))!;
     if (path === '/v1/tenant')
       return json(this.shardIds().map((id) => ({ id, generation: 1, state: { slug: 'Active' } })));
     if (path === `${tenant}/timeline`)
@@ -256,13 +265,11 @@ export class Pageserver {
         offloaded: infos.map(({ ancestor_lsn, ...info }) => ({ ...info, ancestor_retain_lsn: ancestor_lsn })),
       });
     }
-    if (path.endsWith('/get_timestamp_of_lsn'))
-      return this.timeOf(this.neon.timeline(path.split('/').at(-2))!, parsePosition(query.slice('lsn='.length)));
+    if (path.endsWith('/get_timestamp_of_lsn')) return this.timeOf(named(), parsePosition(query.slice('lsn='.length)));
     if (path === `${tenant}/config`)
       return json({ tenant_specific_overrides: { checkpoint_timeout: this.timeoutOf(tenantId!) } });
-    if (path.endsWith('/layer'))
-      return json({ in_memory_layers: this.hasData(this.neon.timeline(path.split('/').at(-2))!) ? [{}] : [] });
-    if (path.endsWith('/import_wal')) return this.flush(this.neon.timeline(path.split('/').at(-2))!, query);
+    if (path.endsWith('/layer')) return json({ in_memory_layers: this.hasData(named()) ? [{}] : [] });
+    if (path.endsWith('/import_wal')) return this.flush(named(), query);
     if (path === `${tenant}/reset`) return json(this.dropMemory() ?? null);
     if (method !== 'PATCH' || path !== '/v1/tenant/config')
       return method === 'GET' ? NO_ROUTE : refusal(400, 'unexpected');

@@ -337,4 +337,7 @@ function goOnInBranch(world: World, parent: Timeline): void {
   const branch = Object.assign(neon.createTimeline(members), { id });
   pageserver!.branch(branch, parent, Math.floor(parsePosition(lsn)));
   neon.startCompute(branch);
+  if (!world.setup.tidiesUp || neon.holdersOf(parent).length > 0) return;
+  parent.isGivenUp = true;
+  resources.deleteObject(parent);
 }

@@ -12,6 +12,9 @@ import type { TimelineRecord } from '../../state/record.ts';
  */
 export const DEPTH_MAX = 1_000;
 
+/** A timeline in its cluster. Unlike a `ReconcileContext`, this also exists for a timeline that the operator has forgotten. */
+export type InCluster = Pick<ReconcileContext, 'cluster' | 'timeline' | 'clock'>;
+
 export function ancestryOf({
   cluster,
   timeline: { tenantId, timelineId },
@@ -105,7 +108,7 @@ export function lineOf({ cluster, timeline: { tenantId, timelineId } }: Reconcil
 }
 
 export function withDescendants(
-  { cluster, timeline: { tenantId } }: ReconcileContext,
+  { cluster, timeline: { tenantId } }: InCluster,
   branches: readonly TimelineId[],
 ): TimelineId[] {
   const all = new Set(branches);
@@ -132,7 +135,7 @@ export function learnBranchFacts(context: ReconcileContext, owner: TimelineRecor
 }
 
 /** Requests a reconcile of another timeline of the tenant. Until then, that timeline does not count as safe. */
-export function recheckBranch({ cluster, timeline, clock }: ReconcileContext, timelineId: TimelineId): void {
+export function recheckBranch({ cluster, timeline, clock }: InCluster, timelineId: TimelineId): void {
   const branch = cluster.timelines.get(formatTenantTimelineId({ tenantId: timeline.tenantId, timelineId }));
   branch?.invalidateVerdict(clock.monotonicMs());
   if (branch !== undefined) cluster.enqueue(branch, 'user');
