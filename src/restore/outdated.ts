@@ -20,7 +20,8 @@ export async function addOutdated(options: Options, faults: Faults, signal: Abor
     const positions = told.get(key)?.positions();
     if (positions?.baseline === undefined || (faults.get(key)?.state ?? 'Doubted') !== 'Doubted') return;
     const status = await own.statusOf(id, positions.baseline.endLsn, signal);
-    const problem = status === undefined ? undefined : whyOutdated(status, ownId, positions, told.get(key)?.members);
+    const { members, needsSeeds } = told.get(key) ?? {};
+    const problem = status === undefined ? undefined : whyOutdated(status, ownId, positions, members, needsSeeds);
     if (problem === undefined) return;
     faults.set(key, { id, reason: faults.get(key)?.reason ?? 'ReplicaHollow', state: 'Unfit', problem });
     log.warn({ tenant: id.tenantId, timeline: id.timelineId, reason: 'ReplicaHollow', problem }, 'bad replica found');

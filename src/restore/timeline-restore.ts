@@ -225,9 +225,12 @@ export class TimelineRestore implements AsyncDisposable {
     }
     const isAccused = this.context.faults.has(formatTenantTimelineId(this.known));
     if (isAccused || mayBeHollow(present, this.known)) {
-      const { positions, members } = this.context.told.timelines.get(formatTenantTimelineId(this.known)) ?? {};
+      const { positions, members, needsSeeds } =
+        this.context.told.timelines.get(formatTenantTimelineId(this.known)) ?? {};
       const outdated =
-        positions === undefined ? undefined : whyOutdated(ownStatus(present), map.safekeeperId, positions(), members);
+        positions === undefined
+          ? undefined
+          : whyOutdated(ownStatus(present), map.safekeeperId, positions(), members, needsSeeds);
       const hollow =
         outdated === undefined
           ? await this.recovery.hollowness(ownStatus(present), isAccused, signal)

@@ -4,7 +4,7 @@ import { answersOf, type Observation } from '../observation.ts';
 import { findContradiction } from '../replicas/by-baseline.ts';
 import { type Baseline, withFurtherMembers } from '../history/baseline.ts';
 import { hasOverruledCommits } from '../replicas/conflict.ts';
-import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../history/history.ts';
+import { beginsLater, hasWal, historyOf, isRelay, type Log, relate, soundEnd } from '../history/history.ts';
 import { committedOn, type Positions } from '../replicas/timeline-facts.ts';
 import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 
@@ -14,14 +14,19 @@ import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 /**
  * Checks whether a stopped safekeeper's replica is outdated, and so must not vote. Returns the reason, or undefined if the replica is not
  * outdated. The replica is compared only with what the operator has stored, and peers are not asked. `members` is undefined while the
- * operator does not know the timeline's members.
+ * operator does not know the timeline's members. `needsSeeds` says that a rescue with seeds is planned or under way.
  */
 export function whyOutdated(
   own: Log,
   id: SafekeeperId,
   { baseline, replicas }: Positions,
   members: readonly SafekeeperId[] | undefined,
+  needsSeeds = false,
 ): string | undefined {
+  // An abandoned rescue can leave its relay behind, the temporary replica through which the pageserver has read WAL from remote storage.
+  // Keep the relay of a rescue that may still need it. Pods are also restarted for other timelines, so two rescues could otherwise keep
+  // removing each other's relays.
+  if (isRelay(own) && !needsSeeds) return 'it is a temporary replica that an abandoned rescue has left behind';
   // The pod's copy of the baseline can be out of date: a rescue or a compute may have created the timeline again since the operator last
   // informed this pod. The replica then begins at a later LSN than the baseline. Accept such a replica, because the pageserver reads its
   // history.

@@ -25,6 +25,12 @@ test.each([
   );
 });
 
+test.each([true, false])('a relay may stay only while a rescue needs seeds: %s', (needsSeeds) => {
+  const relay = changed(written(900, [0, 800]), { lastLogTerm: 0n }).status;
+  const problem = whyOutdated(relay, id(1), { baseline, replicas: new Map() }, undefined, needsSeeds);
+  expect(problem === undefined).toBe(needsSeeds);
+});
+
 test.each([
   ['no history has replaced another', {}, true],
   ['that commit may be of a replaced history', { replacedBytes: 50n }, false],
