@@ -2450,6 +2450,7 @@ spec:
                         type: boolean
                       waiting:
                         description: True while the safekeeper has not started because the init container restore is still running in its pod.
+                          Not set for a safekeeper that spec.replace replaces, which must not start again.
                         type: boolean
                     required:
                       - id

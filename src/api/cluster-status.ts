@@ -47,7 +47,7 @@ const safekeeperStatusSchema = z.object({
     .optional(),
   waiting: flag()
     .describe(
-      'True while the safekeeper has not started because the init container restore is still running in its pod.',
+      'True while the safekeeper has not started because the init container restore is still running in its pod. Not set for a safekeeper that spec.replace replaces, which must not start again.',
     )
     .optional(),
   restarting: flag()

@@ -129,8 +129,10 @@ function asksForReplicas({ repair = [], acceptedLosses = [] }: Partial<Roster> =
 async function awaitPlan(options: Options, isUsed: boolean, stop: AbortSignal) {
   const { clock, timeoutMs, hasPeerFlags, startCommand } = options;
   const sinceMs = clock.monotonicMs();
-  let waitsFor: string[] = [];
-  await using order = awaitStartOrder({ ...options, tally: { waitsFor: () => waitsFor } }, stop);
+  let wait: Extract<PodStartPlan, { kind: 'Wait' }> | undefined;
+  const tally = { waitsFor: () => (wait === undefined ? [] : [wait.why]) };
+  const offersStart = () => wait?.isForGood !== true;
+  await using order = awaitStartOrder({ ...options, tally, offersStart }, stop);
   for (;;) {
     const roster = await readRoster(options);
     const waitedMs = clock.monotonicMs() - sinceMs;
@@ -140,8 +142,9 @@ async function awaitPlan(options: Options, isUsed: boolean, stop: AbortSignal) {
         : await decide(options, roster, { isUsed, waitedMs }, stop);
     if (plan.kind !== 'Wait') return { plan, roster };
     if (order.isGiven) return { plan: { kind: 'Start', why: 'a user has ordered the start' } as const, roster };
-    if (waitedMs >= timeoutMs) throw new Failure('DeadlineExceeded', `${plan.why}. To start anyway: ${startCommand}`);
-    waitsFor = [plan.why];
+    wait = plan;
+    if (waitedMs >= timeoutMs)
+      throw new Failure('DeadlineExceeded', offersStart() ? `${plan.why}. To start anyway: ${startCommand}` : plan.why);
     await clock.sleep(2 * POLL_MS, stop);
   }
 }

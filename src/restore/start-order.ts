@@ -14,6 +14,8 @@ export interface StartOrderOptions {
   readonly log: Logger;
   /** Command by which a person ends the wait. */
   readonly startCommand?: string;
+  /** Whether the log may show that command at the moment. By default it may. */
+  readonly offersStart?: () => boolean;
 }
 
 /** A person's order to start the safekeeper without waiting any longer. */
@@ -28,7 +30,7 @@ export interface StartOrder extends AsyncDisposable {
  * restore waits for, and how to give that order.
  */
 export function awaitStartOrder(options: StartOrderOptions, signal: AbortSignal): StartOrder {
-  const { own, tally, clock, log, startCommand } = options;
+  const { own, tally, clock, log, startCommand, offersStart = () => true } = options;
   const order = new AbortController();
   const over = new AbortController();
   const look = async () => {
@@ -38,7 +40,10 @@ export function awaitStartOrder(options: StartOrderOptions, signal: AbortSignal)
       const waitsFor = tally.waitsFor();
       if (clock.monotonicMs() >= remindMs && waitsFor.length > 0) {
         remindMs = clock.monotonicMs() + REMINDER_INTERVAL_MS;
-        log.warn({ waitsFor, startAnyway: startCommand }, 'the safekeeper does not start yet');
+        log.warn(
+          { waitsFor, startAnyway: offersStart() ? startCommand : undefined },
+          'the safekeeper does not start yet',
+        );
       }
       await clock.sleep(ORDER_INTERVAL_MS, over.signal);
     }

@@ -168,6 +168,17 @@ test('without a roster an empty disk starts only when a person says so', async (
   expect(await pod.restore(pod.roster)).toMatchObject({ code: 0 });
 });
 
+test('a replaced safekeeper is not told how to start anyway', async () => {
+  const pod = openPod();
+  pod.annotate({ id: 3, replaced: [3] });
+  const { code, output, errors } = await pod.restore(pod.roster, '--timeout=7s');
+  expect([code, errors]).toEqual([
+    1,
+    expect.stringMatching(/does not start yet.*must not run again|must not run again.*does not start yet/),
+  ]);
+  expect(`${output}${errors}`).not.toContain('start-now');
+});
+
 test('a whole disk starts despite a missing token and a wrong id, and both are named', async () => {
   const pod = openPod();
   await place(pod.data, TIMELINE);

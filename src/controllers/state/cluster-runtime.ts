@@ -213,10 +213,13 @@ export class ClusterRuntime {
     return this.stormBrake.reason(this.spec);
   }
 
-  /** Whether the safekeeper has not started yet because `restore` is still running. */
+  /**
+   * Whether the safekeeper has not started yet because `restore` is still running. False for a replaced safekeeper: `restore` keeps that
+   * one from starting on purpose, so nobody should wait for it, or be told how to start it.
+   */
   isWaiting(id: SafekeeperId): boolean {
     const state = this.inventory.views.get(id)?.state;
-    if (state?.kind !== 'Unreachable') return false;
+    if (state?.kind !== 'Unreachable' || this.spec.replace.has(id)) return false;
     return (
       state.isRestoring === true || this.podSearch?.pods?.some(({ waitingId }) => waitingId === Number(id)) === true
     );

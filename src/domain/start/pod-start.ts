@@ -32,7 +32,10 @@ export interface PodStart {
 
 /** How `restore` begins in a pod. `RestoreAlone`: the disk is checked, but no peer is asked. `Start`: there is nothing to restore. */
 export type PodStartPlan =
-  { readonly kind: 'Restore' } | { readonly kind: 'RestoreAlone' | 'Start' | 'Wait'; readonly why: string };
+  | { readonly kind: 'Restore' }
+  | { readonly kind: 'RestoreAlone' | 'Start'; readonly why: string }
+  /** `isForGood`: the safekeeper must never start, so no message may say how to start it anyway. */
+  | { readonly kind: 'Wait'; readonly why: string; readonly isForGood?: boolean };
 
 /**
  * How long a pod with an empty disk waits for its peers, before it assumes that a new SafekeeperCluster has no timelines yet. The peers may
@@ -51,7 +54,11 @@ export const ROSTER_TIMEOUT_MS = 5_000;
 // oxlint-disable-next-line complexity
 export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: PodStart): PodStartPlan {
   if (id !== undefined && roster?.replaced.includes(id) === true)
-    return wait(`safekeeper ${id} was replaced and must not run again`);
+    return {
+      kind: 'Wait',
+      why: `safekeeper ${id} was replaced and must not run again`,
+      isForGood: true,
+    };
   if (roster === undefined || isOutdated(roster, podIp)) {
     const why =
       roster === undefined
