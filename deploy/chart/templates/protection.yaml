@@ -178,7 +178,7 @@ spec:
         !oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') ||
         !authorizer.serviceAccount('{{ $.Release.Namespace }}', '{{ include "safekeeper-operator.accountName" $ }}').group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed() ||
         !authorizer.serviceAccount('{{ $.Release.Namespace }}', '{{ include "safekeeper-operator.accountName" $ }}').group('coordination.k8s.io').resource('leases').namespace('{{ $.Release.Namespace }}').check('update').allowed()
-      message: safekeeper-operator replaces this pod when its timelines have a replica to spare
+      message: safekeeper-operator holds this deletion back, and replaces the pod once each timeline has a replica to spare
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

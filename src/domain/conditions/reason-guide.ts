@@ -92,7 +92,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   NoMajorityReachable: {
     todo: 'Bring the unreachable safekeepers back, with their disks.',
-    more: prose`Use ${code('force-donor')} only if ${code('QuorumIntact')} is False, because otherwise nothing shows that a commit was lost. If computes still commit, check the network between the operator and the safekeepers.`,
+    more: prose`An unreachable safekeeper may still have all its commits. So do not use ${code('force-donor')}, which gives up missing commits, unless the condition ${code('QuorumIntact')} is False. If computes still commit, check the network between the operator and the safekeepers.`,
   },
   AllReplicasLost: {
     todo: 'Keep computes and pageservers running: they have all that is left.',

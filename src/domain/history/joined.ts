@@ -85,9 +85,9 @@ function uncheckedTwinOf({ fingerprint, terms }: Baseline, { fingerprints }: Log
 }
 
 /**
- * After a new history has replaced an older one, guesses the LSNs at which the two diverge. They cannot be compared, because the baseline
- * now describes only the new history. But the baseline says roughly where commits were lost, and histories diverge only where a term
- * begins. So most guesses are the starts of terms near that loss.
+ * Returns the LSNs at which the current history may diverge from the older history that it has replaced. These are guesses: the two
+ * histories cannot be compared, because the baseline now describes only the new history. But the baseline says roughly where commits were
+ * lost, and histories diverge only where a term begins. So most guesses are the starts of terms near that loss.
  */
 function storedForksOf({ replacedSpan, replacedBytes, startLsn, joinedLsn }: Baseline, { termHistory = [] }: Log) {
   const replacedLsn = replacedSpan?.fromLsn ?? (replacedBytes === undefined ? undefined : startLsn);

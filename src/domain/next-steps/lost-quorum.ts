@@ -13,7 +13,7 @@ export function disksLost(note?: string): LostQuorum {
 }
 
 export const KEEP_COPIES: Advice = {
-  text: 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits',
+  text: 'Keep all computes and pageservers running: they may have the last copy of some commits',
 };
 
 export const BRING_DISK_BACK: Advice = { text: 'If a lost disk still exists, bring it back, which loses nothing' };

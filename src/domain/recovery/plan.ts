@@ -251,8 +251,8 @@ export function blocked(
 export function describePlan(plan: Extract<Plan, { kind: 'Wait' | 'Blocked' }>, timeline?: TenantTimelineId): string {
   const { reason, cause } = plan;
   if (cause === undefined) return plan.message;
-  // If a rescue is needed, advise the command `rescue` without options. Which options it needs cannot be known without a
-  // SafekeeperTimeline, and the command itself prints those that are missing.
+  // The caller has no SafekeeperTimeline, so it cannot know which options the command `rescue` needs. Pass `hasObject` and `isRescuable` as
+  // true anyway, so that the advice is a plain `rescue`. If an option is missing, the command says so.
   const { advice = [] } = nextStepOf({ reason, cause, hasObject: true, isRescuable: true });
   return `${plan.message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
 }

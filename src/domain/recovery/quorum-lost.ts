@@ -73,7 +73,7 @@ export function planWithoutDonor(
       usable.length === 0
         ? `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}).`
         : `Too many replicas lack known commits, so at least one of them was rolled back or created again (${summary(replicas)}).`,
-      'If you delete this object instead, the replicas are accepted as they are.',
+      'If you delete this object instead, the operator treats the replicas as intact, and the commits that they lack are given up.',
     );
   }
   const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');

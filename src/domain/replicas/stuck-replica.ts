@@ -25,9 +25,9 @@ export function findDetached(
 }
 
 /**
- * Checks whether commits could go on while one member restarts. `others` are the intact replicas that would stay up. One of them may have
- * got no WAL for a long time, for example because the compute does not know that member. If the rest are no majority without it, that
- * member is returned, and waiting will not help. Otherwise the result is undefined.
+ * Finds a replica that would keep commits from going on while another member restarts. `others` are the intact replicas that would stay up.
+ * Some of them may have got no WAL for a long time, for example because the compute does not know their safekeeper. If `others` are no
+ * majority without those detached replicas, returns one of the detached ones: waiting for it will not help. Otherwise returns undefined.
  */
 export function findLongDetached(
   { observation, memory, policy, nowMs }: Pick<PlanInput, 'observation' | 'memory' | 'policy' | 'nowMs'>,

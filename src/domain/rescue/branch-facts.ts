@@ -134,8 +134,9 @@ export function startOfEarlierHistory(before: Baseline, after: Baseline, started
  * - The replica has no commits after the pageserver's position.
  * - The replica's WAL reaches the pageserver's position, or may have reached it before the replica's disk was rolled back.
  *
- * Such a rollback is considered possible if the replica's last term is higher than the baseline's, and the pageserver was started (at the
- * wall time `startedMs`) after the baseline was last confirmed.
+ * A replica that now ends before the pageserver's position counts only if two more things hold. Its last term is higher than the
+ * baseline's, so a later compute wrote to it. And the pageserver has restarted (at the wall time `startedMs`) since the baseline was last
+ * confirmed. Only a restarted pageserver would accept other WAL in place of what it had already read.
  */
 export function forkOfPageserver(
   known: Baseline,

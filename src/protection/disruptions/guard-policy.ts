@@ -60,7 +60,8 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
     validations: [
       {
         expression: allowed.join(' || '),
-        message: 'safekeeper-operator replaces this pod when its timelines have a replica to spare',
+        message:
+          'safekeeper-operator holds this deletion back, and replaces the pod once each timeline has a replica to spare',
       },
     ],
   };

@@ -162,7 +162,7 @@ test("a rescue's own obstacle comes before the disks that it has given up", () =
     { kind: 'RescueStalled', ...QUOTE },
   ];
   const { caution, recommended } = nextSteps(causes);
-  expect([caution?.text, recommended]).toEqual([expect.stringContaining('Do not stop a compute'), QUOTE]);
+  expect([caution?.text, recommended]).toEqual([expect.stringContaining('Keep all computes'), QUOTE]);
 });
 
 test.each(['NewDisk', 'GiveUpDisk'] as const)('%s names the taint first if the kind of volume is unknown', (remedy) => {

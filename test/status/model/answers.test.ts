@@ -478,7 +478,7 @@ describe('a stalled rescue', () => {
   test('has its own step recommended, and its last resort as the alternative', () => {
     const alternative = { onlyIf: 'that fails', price: 'commits', text: 'Branch.', command: 'curl' };
     expect(viewOf(having(many(1, 'stuck', { ...status, alternative }))).answers.todo.notes).toMatchObject([
-      { text: expect.stringMatching(/^Do not stop a compute/) },
+      { text: expect.stringMatching(/^Keep all computes/) },
       { text: 'Recommended: Restart them.', command: 'repair' },
       {
         text: expect.stringMatching(/^Alternative, only if that fails. Its price: commits. For stuck/),

@@ -230,9 +230,9 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 /**
  * Returns the rescue plan in the status, which the next plan builds on.
  *
- * If the timeline has had two different histories, the next plan copies the list `lostBranches` from the returned plan. That list may
- * include intact branches: after a crash of the pageserver, a branch looks lost until the pageserver has read up to the branch point again.
- * So in that case only the branches that are known to be lost stay in the list.
+ * The previous plan's `lostBranches` may include intact branches: after a crash of the pageserver, a branch looks lost until the pageserver
+ * has read up to the branch point again. Once a compute has overwritten known WAL, the next plan copies that list, and would repeat the
+ * mistake. So if the timeline has had two histories, this function keeps only the branches that are known to be lost.
  */
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
