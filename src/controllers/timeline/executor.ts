@@ -20,7 +20,7 @@ import { type CurrentObjects, findStaleInput } from './stale-input.ts';
 import { RecoveryTask, type TaskOrder } from '../recoveries/recovery-task.ts';
 import { sourceOf } from '../recoveries/replica-reads.ts';
 import { Rescuer } from './rescue/rescuer.ts';
-import { uploadForBranches } from './rescue/retired-parent.ts';
+import { parentToUpload, uploadForBranches } from './rescue/retired-parent.ts';
 import { showsRecovery } from './status.ts';
 import {
   type Acted,
@@ -92,7 +92,9 @@ export class Executor {
     const acted =
       (await this.rescuer.advance(observed, decision, signal)) ??
       (await this.rescuer.offer(observed, decision, await this.actAsPlanned(observed, decision, signal), signal));
-    if (this.veto('Rescue', observed) === undefined) await uploadForBranches(observed, acted, this.options.log, signal);
+    const parent = parentToUpload(observed, acted);
+    if (parent !== undefined && this.veto('Rescue', observed) === undefined)
+      await uploadForBranches(observed, parent, this.options.log, signal);
     return acted;
   }
 

@@ -50,20 +50,26 @@ export function recheckExposedBranches(context: InCluster): void {
 }
 
 /**
- * Makes the pageserver upload WAL that a branch needs, and that no replica could send again. If a request fails, the next reconcile repeats
- * it. A retired timeline has its own WAL uploaded, so that its branches are protected before they have replicas. An unknown parent is never
+ * The timeline whose WAL this reconcile should have uploaded, because a branch needs that WAL, and no replica could send it again. A
+ * retired timeline has its own WAL uploaded, so that its branches are protected before they have replicas. An unknown parent is never
  * reconciled, so its branches ask for the upload.
  */
+export function parentToUpload(observed: Observed, { rescuing }: Acted): TenantTimelineId | undefined {
+  const { timeline } = observed;
+  if (rescuing?.retired !== undefined) return exposedBranches(observed, timeline).length > 0 ? timeline : undefined;
+  const exposure = findExposure(observed);
+  return exposure?.isParentKnown === false ? exposure.parent : undefined;
+}
+
+/** Makes the pageserver upload the WAL of `parent`, if a branch still needs that. If a request fails, the next reconcile repeats it. */
 export async function uploadForBranches(
   observed: Observed,
-  { rescuing }: Acted,
+  parent: TenantTimelineId,
   log: Logger,
   signal: AbortSignal,
 ): Promise<void> {
   const { cluster, timeline } = observed;
-  const parent = rescuing?.retired === undefined ? findUnknownParent(observed) : timeline;
-  if (cluster.pageservers === undefined || parent === undefined) return;
-  if (exposedBranches(observed, parent).length === 0) return;
+  if (cluster.pageservers === undefined) return;
   const { positions, uploads } = cluster.pageservers;
   try {
     await positions.readNow(timeline, signal);
@@ -78,11 +84,6 @@ export async function uploadForBranches(
       "Cannot make the pageserver upload the WAL that a parent timeline's branches need",
     );
   }
-}
-
-function findUnknownParent(context: ReconcileContext): TenantTimelineId | undefined {
-  const exposure = findExposure(context);
-  return exposure?.isParentKnown === false ? exposure.parent : undefined;
 }
 
 /**
