@@ -110,6 +110,24 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
 }
 
 /**
+ * The baseline `before` has two conflicting histories, and ends where they diverge. If that conflict has ended, returns the LSN after which
+ * the WAL counts as gone. That is normally the end of `before`: the pageserver can switch between the two histories whenever it crashes, so
+ * a branch that begins after that LSN may be built on either.
+ *
+ * But a third history can end the conflict too, and may have replaced even some of the WAL that the two shared. The result is then the LSN
+ * at which the replicas (`logs`) of the third history diverge from that shared WAL.
+ */
+export function cutAfterConflict(before: Baseline, after: Baseline | undefined, logs: readonly Log[]): Lsn | undefined {
+  if (after?.conflict !== undefined) return undefined;
+  if (after?.replacedBytes === undefined) return before.endLsn;
+  return logs
+    .filter((log) => relate(after, log).kind !== 'Other')
+    .map((log) => relate(before, log))
+    .flatMap(({ kind, sharedLsn }) => (kind === 'Other' ? sharedLsn : []))
+    .reduce(minLsn, before.endLsn);
+}
+
+/**
  * If the timeline has switched to a history that begins before the previous baseline (`before`), all of that history's WAL may be new.
  * Returns the LSN at which it begins in that case.
  *

@@ -10,6 +10,7 @@ import { forcedLog } from '../../../domain/replicas/timeline-facts.ts';
 import {
   type BranchFacts,
   causeOfLoss,
+  cutAfterConflict,
   doubtAt,
   electionBeforeOwed,
   forkOfPageserver,
@@ -151,10 +152,10 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
   // pageserver is configured. Keeping the LSN until one is configured would do harm: intact branches that were created in the meantime
   // would be marked as in doubt.
   if (observed.cluster.pageservers === undefined) return undefined;
-  // The timeline had two conflicting histories. Once that conflict has ended, treat all WAL after the point where they diverge as gone. The
-  // pageserver can switch between the histories whenever it crashes, so a branch that begins after that point may be built on either.
-  if (before?.conflict !== undefined)
-    return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
+  if (before?.conflict !== undefined) {
+    const logs = acted.planned.replicas.flatMap(({ status }) => status ?? []);
+    return cutAfterConflict(before, observed.record.positions.baseline, logs);
+  }
   return (
     cutBeforeBaseline(acted, before) ??
     cutByPerson(observed, acted, before) ??
