@@ -176,7 +176,7 @@ test('a replaced safekeeper is not told how to start anyway', async () => {
     1,
     expect.stringMatching(/does not start yet.*must not run again|must not run again.*does not start yet/),
   ]);
-  expect(`${output}${errors}`).not.toContain('start-now');
+  expect(output.toString() + errors).not.toContain('start-now');
 });
 
 test('a whole disk starts despite a missing token and a wrong id, and both are named', async () => {
