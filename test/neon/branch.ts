@@ -110,8 +110,16 @@ export class Branch {
 
   async untilIngested(): Promise<void> {
     const end = parseLsn(await this.sql('select pg_current_wal_flush_lsn()'))!;
-    const isLevel = (each) => each.timeline_id !== this.timeline || parseLsn(each.last_record_lsn)! >= end;
-    await until('ingestion', async () => (await this.neon.positions()).every(isLevel));
+    const readLag = async () =>
+      (await this.neon.positions())
+        .filter((each) => each.timeline_id === this.timeline)
+        .map((each) => end - parseLsn(each.last_record_lsn)!)
+        .reduce((sum, bytes) => (bytes > 0n ? sum + bytes : sum), 0n);
+    // A bulk load can take a busy machine many minutes to ingest, so the deadline is for making progress.
+    for (let lag = await readLag(); lag > 0n; lag = await readLag()) {
+      await sleep(0.1);
+      await until('progress of the ingestion', async () => (await readLag()) < lag);
+    }
   }
 
   /** Ends the compute. After its upload, the pageserver gets one more record, which changes no data. */
