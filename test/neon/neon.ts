@@ -172,6 +172,8 @@ export class Neon {
       grpc_auth_type = 'Trust'
       no_sync = false
       virtual_file_io_engine = 'std-fs'
+      # Otherwise the pageserver evicts all its layers every minute if other files fill four fifths of this machine's disk.
+      disk_usage_based_eviction = { enabled = false }
       ${this.flushesSoon ? "tenant_config = { checkpoint_timeout = '5s', compaction_period = '5s' }" : ''}
       ${safekeepers.join('\n')}`;
   }
