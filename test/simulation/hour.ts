@@ -25,7 +25,7 @@ export class Hour {
 
   constructor(setup: Partial<Setup>, seed: number) {
     this.world = new World({ ...PLAIN_SETUP, ...setup }, seed, process.env['TRACE'] ? console.log : undefined);
-    this.pageserver = new Pageserver(this.world);
+    this.pageserver = this.world.pageserver ?? new Pageserver(this.world);
     this.referee = new Referee(this.world);
     traceTraffic(this.world);
     this.world.resources.edit({ pageservers: { urls: [PAGESERVER_URL] } });

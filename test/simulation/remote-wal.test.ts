@@ -36,6 +36,26 @@ test.each([404, 429, 503])('the rescue waits while the pageserver responds %i ab
   }),
 );
 
+test('the status names the failing request while restore cannot be told the last commit', () =>
+  hour({ ...ONE, pageserver: true, remoteWal: true, partialUploadS: 5 }, async (it) => {
+    const [timeline] = it.timelines;
+    const remoteEnd = await loseAllButUploads(it);
+    const failing = {
+      serve: async (request, server) =>
+        request.path.endsWith('/get_timestamp_of_lsn') ? { status: 500, text: '{}' } : server(request),
+    };
+    it.world.network.proxyOf = (origin) => (origin === PAGESERVER_URL ? failing : undefined);
+    it.decide();
+    await it.world.pass(300);
+    expect(it.entryOf(timeline!)).toMatchObject({
+      phase: 'Probing',
+      problem: expect.stringContaining('get_timestamp_of_lsn fails'),
+    });
+    it.world.network.proxyOf = () => undefined;
+    await it.untilSafe();
+    expect(it.pageserver.of(timeline!).memory).toBeGreaterThanOrEqual(remoteEnd);
+  }));
+
 test("an operator that dies while a seed's start is lowered leaves that to the next one", () =>
   hour(ONE, async (it) => {
     const { world, timelines } = it;

@@ -177,7 +177,7 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
  */
 function resetSetting({ checkpointTimeout }: Rescue, step: RescueStep | undefined): RescueStep | undefined {
   const isUploading =
-    step?.kind === 'ForceUpload' || (step?.kind === 'Wait' && ['Pageserver', 'Replay'].includes(step.on));
+    step?.kind === 'ForceUpload' || (step?.kind === 'Wait' && ['Pageserver', 'LastCommit', 'Replay'].includes(step.on));
   const stays = checkpointTimeout === undefined || isUploading || step?.kind === 'ResetGeneration';
   return stays ? undefined : { kind: 'ResetCheckpointTimeout' };
 }

@@ -262,7 +262,7 @@ function probeByRestore(
   if (hasSeed && reader?.hasAccess === true) return undefined;
   if (pageserverCommit === 'Unknown' || (decision?.order === 'SkipPartialSegments' && decision.id === rescue.id))
     return save({ ...rescue, readsPartialSegments: false });
-  if (pageserverCommit === undefined) return { kind: 'Wait', on: 'Pageserver' };
+  if (pageserverCommit === undefined) return { kind: 'Wait', on: 'LastCommit' };
   const lastCommitUs = pageserverCommit === 'None' ? NO_COMMIT : pageserverCommit;
   if (reader !== undefined && !hasSeed) return { kind: 'Restart', id, seed: { ...seed, isProbe: true, lastCommitUs } };
   return hasWaited(input, id, POD_AGE_MAX_MS) ? { kind: 'CannotProbe', id } : { kind: 'Wait', on: 'Probe', id };

@@ -8,7 +8,7 @@ import type { Seed } from './seed.ts';
 // The steps that a rescue can take. rescue-step.ts chooses the next one, and the controller performs it.
 
 export type RescueWait =
-  'Pageserver' | 'Upload' | 'Member' | 'Refill' | 'Probe' | 'Replay' | 'Compute' | 'Ancestor' | 'Ingest';
+  'Pageserver' | 'LastCommit' | 'Upload' | 'Member' | 'Refill' | 'Probe' | 'Replay' | 'Compute' | 'Ancestor' | 'Ingest';
 
 export type RescueStep =
   /** Stores the rescue's new state, before anything else is done. */

@@ -54,7 +54,7 @@ test("restore is told the pageserver's last commit, and looks for nothing if tha
   expect(stepWith(7n)).toMatchObject({ kind: 'Restart', seed: { lastCommitUs: 7n } });
   expect(stepWith('None')).toMatchObject({ kind: 'Restart', seed: { isProbe: true, lastCommitUs: 0n } });
   expect(stepWith('Unknown')).toMatchObject({ rescue: { readsPartialSegments: false } });
-  expect(stepWith(undefined)).toEqual({ kind: 'Wait', on: 'Pageserver' });
+  expect(stepWith(undefined)).toEqual({ kind: 'Wait', on: 'LastCommit' });
 });
 
 test('whole segments are replayed only after a comparison, and a start that it has left lowered is put back', () => {

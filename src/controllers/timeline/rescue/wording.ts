@@ -67,6 +67,8 @@ function describeWait(
     Member: `waits for safekeeper ${id}`,
     Refill: `waits while a compute sends missing WAL to safekeeper ${id}`,
     Pageserver: `waits for the pageserver${pageserver.kind === 'Unknown' ? ` (${pageserver.problem})` : ''}`,
+    LastCommit:
+      'waits until the pageserver reports the time of its last commit (the request get_timestamp_of_lsn fails)',
     Probe: `waits until safekeeper ${id} can read remote storage`,
     Replay: `${taken} the WAL from remote storage up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`,
     Ingest: `${taken} their WAL`,
